@@ -141,7 +141,7 @@ def time_failover(c):
 def bench_fault_failover(bench):
     """Takes turns with the previous release. The time is that of the election timer, so the release needs no optimized build."""
     clusters = [Cluster(bench, label, nodes=1, gpus=0, start=False) for label in ("current", "release")]
-    clusters[1].c["build"] = release_build.build(release_build.PREVIOUS)
+    clusters[1].c["build"] = release_build.build()
     for c in clusters:
         local.up(c.c)
     samples = [[time_failover(c) for c in clusters] for _ in range(bench.sized(5, 20, 100))]

@@ -1,4 +1,4 @@
-"""Short array tasks on real agents, beside another build: the baseline release, or the one in $MUSTER_BENCH_BASELINE."""
+"""Short array tasks on real agents, beside another build: the previous release, or the one in $MUSTER_BENCH_BASELINE."""
 import collections
 import statistics
 import time
@@ -39,9 +39,9 @@ def bench_launch(bench):
     baseline = benchlib.baseline_build()
     builds = [local.find_build(), baseline]
     pairs = [[measure(bench, build, tasks) for build in builds[::order]][::order] for order in (1, -1) * (RUNS // 2)]
-    for column, (what, unit, beside) in enumerate((("array of %d tasks of true, finished" % tasks, "tasks/s", {"target": 2}),
-                                                   ("CPU time of a task on the nodes", "ms", {}),
-                                                   ("CPU time of a task on three controllers", "ms", {}))):
+    for column, (what, unit) in enumerate((("array of %d tasks of true, finished" % tasks, "tasks/s"),
+                                           ("CPU time of a task on the nodes", "ms"),
+                                           ("CPU time of a task on three controllers", "ms"))):
         ours, theirs = (statistics.median(pair[side][column] for pair in pairs) for side in (0, 1))
         ratio = statistics.median(pair[0][column] / pair[1][column] for pair in pairs)
-        bench.row(what, ours, unit, baseline=theirs, ratio=ratio, **beside)
+        bench.row(what, ours, unit, baseline=theirs, ratio=ratio)

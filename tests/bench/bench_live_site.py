@@ -7,7 +7,7 @@ asks for the eighth of the nodes that it owns. These variables change the run:
     MUSTER_BENCH_PENDING   queued jobs; by default ten for each node, and at most 20,000
     MUSTER_BENCH_SECONDS   how long to measure
     MUSTER_BENCH_CORES     the CPU time that each controller may use meanwhile, such as 0.25
-    MUSTER_BENCH_BASELINE  a build directory, or a release such as 0.6.0, to measure first
+    MUSTER_BENCH_BASELINE  a build directory, or the number of the previous release, to measure first
 """
 import concurrent.futures
 import contextlib

@@ -1,16 +1,15 @@
-"""What squeue --at and a move of the web page's time slider cost, against the baseline release; and how soon large views appear."""
+"""What squeue --at and a move of the web page's time slider cost, against the previous release; and how soon large views appear."""
 import statistics
 import time
 
 import benchlib
 import gpu_site
-import release_build
 import rest
 from bench_scale import simulated_nodes
 from browser import Browser
-from harness import Skip, check, equal, local, wait_until
+from harness import check, equal, local, wait_until
 
-MOVES, TARGET = 5, 4
+MOVES = 5
 # Gives the milliseconds from a change of the address until a frame with the selected element has been drawn.
 OPEN_VIEW = """const [address, selector] = arguments, began = performance.now();
                location.hash = address;
@@ -86,15 +85,13 @@ def measure(bench, nodes, jobs, build=None):
 
 def bench_page_slider(bench):
     """A controller caches moments and the checkpoints before them, so each is timed when it is first asked for."""
-    if not release_build.available():
-        raise Skip("the released commit is not in this repository")
     nodes, jobs = bench.sized((100, 5000), (1000, 100000), (1000, 100000))
-    build = release_build.build_optimized("cli/muster", "log/ctld/musterd", "cli/web/muster-web", version=benchlib.BASELINE_RELEASE)
+    build = benchlib.baseline_build("cli/muster", "log/ctld/musterd", "cli/web/muster-web")
     released = measure(bench, nodes, jobs, build)
     for name, (took, cpu) in measure(bench, nodes, jobs).items():
         old, old_cpu = released[name]
         bench.row("%s, %d jobs" % (name, jobs), took * 1e3, "ms", released_ms=round(old * 1e3), ratio=old / took,
-                  **({"target": TARGET} if ", new" in name else {}), cpu_ms=round(cpu * 1e3), released_cpu_ms=round(old_cpu * 1e3))
+                  cpu_ms=round(cpu * 1e3), released_cpu_ms=round(old_cpu * 1e3))
 
 
 def time_view(bench, b, what, address, selector):

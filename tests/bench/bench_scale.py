@@ -75,7 +75,7 @@ def bench_scale_jobs(bench):
             for _ in range(3)]
     old_rate, old_cpu, rate, cpu = map(statistics.median, zip(*runs))
     ratio = statistics.median(ours / theirs for theirs, _, ours, _ in runs)
-    bench.row("jobs through %d simulated nodes" % nodes, rate, "jobs/s", baseline=round(old_rate), ratio=ratio, target=2,
+    bench.row("jobs through %d simulated nodes" % nodes, rate, "jobs/s", baseline=round(old_rate), ratio=ratio,
               controllers_cpu_ms=cpu, baseline_cpu_ms=old_cpu)
 
 

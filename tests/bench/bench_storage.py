@@ -13,7 +13,7 @@ import harness
 
 local = harness.local
 PARTS, RESTARTS, CONNECTIONS = 10, 3, 64
-REST_SEC = 3  # As a baseline, release 0.4.0 begins its last flush up to 2.5 s after the last submission.
+REST_SEC = 3  # The controller is at rest when it has written nearly nothing for this long.
 
 
 def proc_number(pid, file, name):

@@ -14,9 +14,6 @@ import time
 import harness
 import release_build
 
-# The targets that are ratios refer to this release.
-BASELINE_RELEASE = "0.3.0"
-
 local = harness.local
 SETTINGS = {"MinJobAge": "5", "MaxArraySize": "1000001", "MaxJobCount": "4000000", "SlurmctldDebug": "error", "SlurmdDebug": "error"}
 
@@ -63,13 +60,13 @@ class Bench:
         harness.check(judgement.report(self.output) == 0, "see the figures above")
 
 
-def baseline_build():
-    """The build to compare with in the same run: $MUSTER_BENCH_BASELINE, or else BASELINE_RELEASE at -O2."""
+def baseline_build(*targets):
+    """The build to compare with in the same run: $MUSTER_BENCH_BASELINE, or else the previous release's TARGETS at -O2."""
     if os.environ.get("MUSTER_BENCH_BASELINE"):
         return os.environ["MUSTER_BENCH_BASELINE"]
     if not release_build.available():
         raise harness.Skip("the released commit is not in this repository")
-    return release_build.build_optimized(version=BASELINE_RELEASE)
+    return release_build.build_optimized(*targets)
 
 
 def cpu_of(pids):

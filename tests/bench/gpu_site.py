@@ -23,10 +23,10 @@ JOB = ("--parsable", "--comment=stay", "--mem-per-gpu=64G", "--wrap=true")
 
 
 def builds() -> dict[str, str]:
-    """This build, after that of $MUSTER_BENCH_BASELINE if it is set: a build directory, or the number of a release."""
+    """This build, after that of $MUSTER_BENCH_BASELINE if it is set: a build directory, or the number of the previous release."""
     baseline = os.environ.get("MUSTER_BENCH_BASELINE", "")
-    if baseline in release_build.COMMITS:
-        return {baseline: release_build.build_optimized(version=baseline), "this build": local.find_build()}
+    if baseline == release_build.PREVIOUS:
+        return {baseline: release_build.build_optimized(), "this build": local.find_build()}
     return {**({"baseline": os.path.abspath(baseline)} if baseline else {}), "this build": local.find_build()}
 
 

@@ -38,11 +38,11 @@ def build(quick=False):
     return build_tree(TOP, cache, source_digest(repr(reuse)), reuse)
 
 
-def build_release(version):
-    """The same for a release, by its own deploy/build-packages."""
-    objects = pathlib.Path(release_build.build(version))
+def build_release():
+    """The same for the previous release, by its own deploy/build-packages."""
+    objects = pathlib.Path(release_build.build())
     reuse = dict(reuse_objects(r"MU_\w*DIR"), REUSE_BUILD=str(objects))
-    return build_tree(objects.parent, cache_directory() / ("debs-" + version), "complete", reuse)
+    return build_tree(objects.parent, cache_directory() / ("debs-" + release_build.PREVIOUS), "complete", reuse)
 
 
 def build_tree(top, cache, key, reuse):

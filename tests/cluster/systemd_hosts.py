@@ -12,8 +12,7 @@ import hosts
 from harness import TOP, wait_until
 from portable import cached, leave_network, run
 
-# The packages of releases up to 0.6.0 depend on libjwt, whose own package has another name in each Debian release.
-PACKAGES = "libjwt-dev,systemd,dbus,openssh-server,python3,python3-apt,iproute2,procps,passwd,dnf,rpm,gnupg,curl"
+PACKAGES = "systemd,dbus,openssh-server,python3,python3-apt,iproute2,procps,passwd,dnf,rpm,gnupg,curl"
 CGROUPS = pathlib.Path("/sys/fs/cgroup")
 # Joins the cgroups in $CGROUP_DIRECTORIES, and runs the arguments.
 JOIN = 'for directory in $CGROUP_DIRECTORIES; do echo $$ >"$directory/cgroup.procs" || exit; done; exec "$@"'

@@ -3,16 +3,15 @@ import contextlib
 import hashlib
 import itertools
 import os
-import re
 import socket
 import struct
 import time
 
-import release_build
 import schema
 import wire
-from harness import TOP, Skip, check, equal, local, test, wait_until
-from test_release import upgrade
+from harness import check, equal, test, wait_until
+from stored_clusters import special_case, start_agent, stored_cluster
+from test_upgrade import wait_upgraded
 
 STREAM_STEP_ASK, STREAM_GRANTED = 1, 2
 SCRIPT = b"#!/bin/sh\necho ran\n"
@@ -152,26 +151,21 @@ def test_absent_fields_in_configuration(t):
     c.run("scontrol", "reconfigure").ok()
 
 
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_absent_fields_in_the_log(t):
-    """0.2.0 accepted such jobs."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = t.cluster(controllers=1, nodes=2, start=False)
-    c.c["controllers"]["c1"]["build"] = release_build.build("0.2.0")
-    local.up(c.c)
-    hints = [[{}], [{"name": "distribution"}], [{"value": "v"}],
-             [{"name": name} for name in re.findall(r'^MU_OPTION\([^"]*"([a-z-]+)"', c.read(TOP + "/proto/value/options.def"), re.M)]]
-    jobs = [wire.one(send(c, "submit", submission(c, hint=hint, hold=1)), 3) for hint in hints]
-    check(all(jobs), "0.2.0 refused some of the jobs: %s", jobs)
-    send_variants(c, "submit", submission(c, hold=1), ["gpu"])
-    partition = {"create": 1, "conf": {"name": "sparse", "nodes": "n1", "extra": [{}, {"key": "ExclusiveTopo"}]}}
-    equal(wire.one(send(c, "event", {"event": {"partition_update": partition}}), 1), 0, "0.2.0's answer to a partition")
-    upgrade(c, "c1", c.c["build"])
+    """0.2.0 accepted such jobs. The first four have hints without a name or a value, and /tmp as their directory."""
+    c = stored_cluster(t, special_case("absent-fields"), nodes=2)
+    c.start("c1")
+    wait_upgraded(c)
+    equal(len(c.states()), 41, "the number of stored jobs")
+    for node in c.c["nodes"]:
+        start_agent(c, node)
     check_readers(c, "the upgrade")
-    c.run("scontrol", "release", ",".join(c.run("squeue", "-h", "-o", "%A").ok().out.split()))
+    held, jobs = c.run("squeue", "-h", "-o", "%A").ok().out.split(), [1, 2, 3, 4]
+    c.run("scontrol", "release", ",".join(held))
     c.wait_ended(*jobs)
-    equal([c.read("slurm-%d.out" % job) for job in jobs], ["ran\n"] * len(jobs), "the jobs' output")
+    equal([c.read("/tmp/slurm-%d.out" % job) for job in jobs], ["ran\n"] * len(jobs), "the jobs' output")
     finish_jobs(c)
     check_readers(c, "the jobs")
-    check(b"Hint.value" in wire.one(send(c, "submit", submission(c, hint=hints[1])), 2), "a new job of that kind was not refused")
+    refusal = wire.one(send(c, "submit", submission(c, hint=[{"name": "distribution"}])), 2)
+    check(b"Hint.value" in refusal, "a new job of that kind was not refused")

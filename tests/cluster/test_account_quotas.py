@@ -8,7 +8,6 @@ import rest
 from harness import TOP, USER, check, equal, test, wait_until
 from rest import MUSTER, SLURMDB
 from slurm_export import BEGIN, HEADER, record
-from test_compatibility import install, released_cluster
 from test_import import import_jobs, write
 from test_monitoring import expect
 from test_page_usage import open_browser
@@ -338,12 +337,3 @@ def test_doctor_warns_of_quotas_without_requeue(t):
     change(c, "add account lab QuotaTRES=gres/gpu=1")
     status, message = doctor_on_quotas(c)
     check(status == "warning" and "JobRequeue=0" in message, "doctor says %s: %s", status, message)
-
-
-@test(sizes="full", build="plain", seconds=900, prolog=False)
-def test_quota_whatif_on_old_history(t):
-    c, new = released_cluster(t, "0.3.0")
-    crowd_out(c)
-    install(c, new)
-    try_quota(c, "cpu=1")
-    c.run("scancel", "-u", "root").ok()

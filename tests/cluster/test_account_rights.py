@@ -2,15 +2,10 @@
 import json
 
 from harness import USER, check, equal, test, wait_until
-from test_compatibility import install, released_cluster
-from test_upgrade import adopt
 
 
 def start(t, **settings):
-    return add_accounts(t.cluster(controllers=1, nodes=1, settings=settings))
-
-
-def add_accounts(c):
+    c = t.cluster(controllers=1, nodes=1, settings=settings)
     for line in ("add cluster far", "add account bio,chem", "add account lab parent=bio", "add user %s account=bio" % USER,
                  "add user daemon account=chem,lab defaultaccount=chem", "add coordinator account=bio names=" + USER):
         c.run("sacctmgr", "-i", *line.split()).ok()
@@ -38,6 +33,7 @@ def test_coordinator_stays_within_own_accounts(t):
         as_coordinator(c, line).refused("only an operator can change", message)
     equal(c.run("sacctmgr", "-nP", "show", "association").ok().out, before, "the associations")
     equal(default_account(c), "chem\n", "the other user's default account")
+    wait_until("a denial in the audit trail", 30, lambda: "denied" in c.run("muster", "audit", "acts", "--who", USER).out)
     as_coordinator(c, "modify account lab set fairshare=5").ok()
     c.run("sacctmgr", "-i", "add", "user", "student", "account=lab").ok()
     acts = c.run("muster", "audit", "acts", user=USER).ok().out
@@ -105,44 +101,14 @@ def test_usage_by_wckey_needs_operator(t):
     equal(users("wckeys=secret", user=USER), [], "the usage of the WCKey that another user sees")
 
 
-@test()
-def test_released_rights_of_users(t):
-    c, job = start_with_wckeys(t, SlurmctldParameters="compat_public_wckeys,compat_job_updates")
-    for line in WCKEY_REPORTS:
-        c.run(*line.split(), user=USER).ok()
-    equal(wckeys_of_other_user(c), ("first", ["first", "second"]), "the WCKeys of another user")
-    c.run("scontrol", "update", "jobid=%d" % job, "Contiguous=yes", "Deadline=now+1day", user=USER).ok()
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_account_rights_follow_the_adoption(t):
-    c, new = released_cluster(t, "0.3.0")
-    install(add_accounts(c), new)
-    as_coordinator(c, "modify user daemon set defaultaccount=lab").ok()
-    equal(default_account(c), "lab\n", "the other user's default account")
-    check("Accounting rights" in adopt(c), "the adoption does not name the rights")
-    c.run("sacctmgr", "-i", "modify", "user", "daemon", "set", "defaultaccount=chem").ok()
-    as_coordinator(c, "modify user daemon set defaultaccount=lab").refused("only an operator can change")
-    equal(default_account(c), "chem\n", "the other user's default account")
-    wait_until("the denial in the audit trail", 30, lambda: "denied" in c.run("muster", "audit", "acts", "--who", USER).out)
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_history_of_coordinators_follows_the_adoption(t):
-    c, new = released_cluster(t, "0.4.0")
+@test(sizes="ci full", prolog=False)
+def test_history_of_coordinators(t):
+    c = t.cluster(controllers=1, nodes=1)
     for line in ("add account lab", "add user daemon,%s account=lab" % USER, "add coordinator account=lab names=" + USER):
         c.run("sacctmgr", "-i", *line.split()).ok()
-    install(c, new)
     job = c.sbatch("-H", "-A", "lab", "-J", "of-lab", "--wrap", "true", user="daemon")
     c.run("sacctmgr", "-i", "modify", "account", "lab", "set", "MaxJobs=71").ok()
-
-    def seen():
-        events = c.run("muster", "events", "--from", "@1", user=USER).ok().out
-        return [text for text in ("of-lab", "MaxJobs=71") if text in events]
-    equal(seen(), [], "the events before the adoption")
-    c.run("muster", "audit", "acts", user=USER).refused("muster adopt")
-    c.run("muster", "whatif", "--from", "-1hour", user=USER).refused("muster adopt")
-    check("History for coordinators" in adopt(c), "the adoption does not name the rights")
-    equal(seen(), ["of-lab", "MaxJobs=71"], "the events after the adoption")
+    events = c.run("muster", "events", "--from", "@1", user=USER).ok().out
+    check("of-lab" in events and "MaxJobs=71" in events, "the coordinator gets the events %s", events)
     check("MaxJobs=71" in c.run("muster", "audit", "acts", user=USER).ok().out, "the coordinator does not get the action")
     c.run("scancel", job).ok()

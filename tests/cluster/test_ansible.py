@@ -208,7 +208,7 @@ def test_ansible_role(t):
     """Installs the previous release, then upgrades and changes the cluster under a job. Usual mistakes must be handled or named."""
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
-    old, new = debs.build_release(release_build.PREVIOUS), debs.build()
+    old, new = debs.build_release(), debs.build()
     site = systemd_hosts.Site(t, CONTROLLERS + ["n1", "n2", "n3", "login"])
     login = site["login"]
     play = Playbook(t, site, {"muster_controllers": CONTROLLERS, "muster_nodes": ["n1", "n2"], "muster_login": ["login"],

@@ -4,10 +4,9 @@ import os
 import shutil
 import subprocess
 
-import release_build
-from harness import TOP, Skip, check, equal, local, test, wait_until
-from test_release import upgrade
-from test_upgrade import adopt, own_level
+from harness import TOP, check, equal, local, test, wait_until
+from test_upgrade import level_of, own_level, wait_upgraded
+from upgrades import start_previous, upgrade
 
 OTHER_PLANNER = 999
 
@@ -31,7 +30,7 @@ def make_history(t, c, build):
     jobs["release"] = run_job(c)
     for name in c.controllers() + ["n1"]:
         upgrade(c, name, build)
-    adopt(c)
+    wait_upgraded(c)
     jobs["current"] = run_job(c)
     upgrade(c, "c1", other)
     jobs["other"] = run_job(c)
@@ -41,11 +40,8 @@ def make_history(t, c, build):
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_auditors(t):
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = t.cluster(nodes=1, gpus=0, start=False)
-    build, c.c["build"] = c.c["build"], release_build.build()
-    local.up(c.c)
+    c, build = start_previous(t, controllers=3, gpus=0)
+    previous_level = level_of(c, "c1")
     local.link_programs(build, c.dir)
     c.audit = lambda name: None  # The harness would find the forged decision.
     jobs = make_history(t, c, build)
@@ -68,11 +64,11 @@ def test_auditors(t):
 
     os.mkdir(installed)
     install(build + "/tests/cluster/muster-history-planner%d" % OTHER_PLANNER)
-    equal(verdicts(), (1, {2: False, own_level(): False}), "without an auditor")
+    equal(verdicts(), (1, {previous_level: False, own_level(): False}), "without an auditor")
     text = audit(state, "--to=@%d" % jobs["current"][1]).ok().out
     check("not checked" in text and "--auditor" in text and "equal" not in text, "the report without an auditor: %s", text)
-    equal(verdicts("--auditor", released), (2, {2: True, own_level(): False}), "with the released auditor")
-    equal(verdicts("--auditor", released, "--auditor", current), (3, {2: True, own_level(): True}), "with both auditors")
+    equal(verdicts("--auditor", released), (2, {previous_level: True, own_level(): False}), "with the released auditor")
+    equal(verdicts("--auditor", released, "--auditor", current), (3, {previous_level: True, own_level(): True}), "with both auditors")
     audit(state, "--auditor", current).refused("recorded: ", current)
     # The forged decision is of this build's planner, which the release cannot check.
     check("not checked" in audit(state, "--auditor", released).ok().out, "the released auditor passed the forged decision")
@@ -80,7 +76,7 @@ def test_auditors(t):
         audit(state, "--auditor", path).refused("cannot use --auditor " + path)
     failing = c.script('#!/bin/sh\ncase "$2" in replay) echo out of order; exit 1;; esac\nexec %s "$@"\n' % current, "failing")
     os.chmod(failing, 0o755)
-    equal(verdicts("--auditor", failing), (1, {2: False, own_level(): False}), "with an auditor that fails")
+    equal(verdicts("--auditor", failing), (1, {previous_level: False, own_level(): False}), "with an auditor that fails")
     equal(verdicts("--auditor", failing, "--auditor", current)[0], 2, "starts checked by the next auditor")
 
     # This build as the auditor's user, through the muster command.
@@ -96,7 +92,7 @@ def test_auditors(t):
     for program in (current, build + "/tests/cluster/muster-history-planner%d" % OTHER_PLANNER):
         install(program)
         subprocess.run([os.path.join(TOP, "deploy/keep-auditor"), installed], check=True)
-    equal(verdicts(), (2, {2: False, own_level(): True}), "with the kept auditor")
-    equal(verdicts("--auditor", released), (3, {2: True, own_level(): True}), "with the kept and the released auditor")
+    equal(verdicts(), (2, {previous_level: False, own_level(): True}), "with the kept auditor")
+    equal(verdicts("--auditor", released), (3, {previous_level: True, own_level(): True}), "with the kept and the released auditor")
     audit(state).refused("recorded: ")
     check("equal" in audit(capture).ok().out, "the kept auditor did not check the capture")

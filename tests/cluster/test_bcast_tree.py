@@ -6,11 +6,11 @@ import signal
 import subprocess
 
 import inject
-import release_build
 from broadcast_site import CLUSTER, MIB, SETTINGS, Site, failed_nodes
-from harness import SLOW, USER, Skip, check, equal, local, test, wait_until
+from harness import SLOW, USER, check, equal, local, test, wait_until
 from hung_mount import HungMount
 from relay import need_netns
+from upgrades import previous_build
 
 TIMEOUT = "--timeout=%d" % (10 * SLOW)
 
@@ -180,16 +180,14 @@ def test_bcast_tree_interrupted(t):
 
 @test(sizes="ci full", seconds=600)
 def test_bcast_tree_released_programs(t):
-    """Agents of 0.5.0 get the file directly, and the others still forward it. The sbcast of 0.5.0 reaches both kinds."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c, released = plan(t, 6), release_build.build("0.5.0")
+    """Agents of this release and of the previous one forward the file to each other, for the sbcast of either."""
+    c, released = plan(t, 6), previous_build()
     for node in ("n1", "n5"):
         local.describe(c.c, node)["build"] = released
-    site = start(t, c, 4)
-    equal(senders(site, "new", "sbcast", site.source, site.directory / "new"), {"hub": 4, "n2": 1, "n4": 1}, "copies")
+    site = start(t, c, 2)
     local.link_programs(released, t.dir)
-    equal(senders(site, "old", t.dir + "/bin/sbcast", site.source, site.directory / "old"), {"hub": 6}, "copies of the released sbcast")
+    for name, sbcast in (("new", "sbcast"), ("old", t.dir + "/bin/sbcast")):
+        equal(senders(site, name, sbcast, site.source, site.directory / name), {"hub": 2, "n1": 2, "n4": 2}, "copies of %s sbcast" % name)
     site.end_job()
 
 

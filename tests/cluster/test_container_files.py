@@ -8,8 +8,6 @@ import signal
 import sys
 
 from harness import TOP, USER, check, equal, local, test, wait_until
-from test_adoption import check_phases, start_release
-from test_gpu_nodes import put, restart
 from test_progress import REPORT, checkpoint_of, release, until
 
 sys.path.append(os.path.join(TOP, "tests/reference"))
@@ -90,32 +88,3 @@ def test_pmix_from_enroot(t):
     os.kill(step_daemon, signal.SIGKILL)
     c.wait_ended(job)
     wait_until("their removal after the step daemon was killed", 60, lambda: not directories())
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_adoption_of_container_files(t):
-    """Files and channels change only with the adoption. A job that began before it keeps its progress file."""
-    def seen(script, *options):
-        out = c.run("srun", "--mem=50", *options, "sh", "-c", script, user=USER).out.strip()
-        wait_until("the job's end", 60, lambda: c.run("squeue", "-ho%i").ok().out == "%d\n" % old)
-        return out
-
-    def observe(c):
-        return {"progress": seen("echo $MUSTER_PROGRESS").startswith("/dev/shm/"),
-                "pmix": seen("echo $PMIX_SERVER_TMPDIR", "--mpi=pmix").startswith("/var/tmp/"),
-                "channels": (seen(show, "-G1"), seen(show), os.listdir(channels))}
-
-    c, new = start_release(t, "0.6.0", gpus=1, settings={"SwitchType": "switch/nvidia_imex", "TmpFS": "/var/tmp"})
-    put(c, "n1", "proc/devices", dgx_settings.DEVICES)
-    root = pathlib.Path(local.gpu_root(c.c, "n1"))
-    (root / "dev").mkdir()
-    local.describe(c.c, "n1").setdefault("env", {})["MUSTER_GPU_ROOT"] = str(root)
-    restart(c)
-    channels = root / "dev/nvidia-caps-imex-channels"
-    show = "find %s -type c -readable -printf %%f" % channels
-    old = c.sbatch("--mem=50", "--wrap", "%s; srun sh -c '%s'" % (until("adopted"), REPORT % "checkpoint"), user=USER)
-    listed = check_phases(c, new, observe, {"progress": True, "pmix": True, "channels": ("channel1", "channel1", [])})
-    check({"IMEX channels", "Progress reports from containers", "Temporary files of PMIx"} <= listed, "the plan lists %s", listed)
-    release(c, "adopted")
-    c.wait_ended(old)
-    check(checkpoint_of(c, old), "the old job's checkpoint is missing")

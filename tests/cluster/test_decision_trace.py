@@ -8,7 +8,7 @@ from harness import USER, check, equal, local, test, wait_until
 from rest import MUSTER
 from test_auditors import OTHER_PLANNER, run_job
 from test_page import MARKUP, check_layout, log_in, wait_for_state
-from test_release import upgrade
+from upgrades import upgrade
 
 PREEMPTION = {"PreemptType": "preempt/partition_prio", "PreemptMode": "CANCEL", "PrivateData": "jobs"}
 

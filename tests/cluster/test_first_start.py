@@ -7,9 +7,8 @@ import socket
 import struct
 import time
 
-import release_build
 import wire
-from harness import USER, Skip, check, equal, local, test, wait_until
+from harness import USER, check, equal, test, wait_until
 from plain_hosts import Site
 from test_munge import Munge
 
@@ -263,13 +262,11 @@ def test_wrong_munge_key(t):
     head.wait_output("sinfo -h -n n3 -o %t:%E", "idle:none")
 
     # Now that it is enrolled, the node reports the fault itself.
-    lines = (*HEAD, N1, N2, "NodeName=n3 NodeAddr=127.0.0.1 Port=7003", "AuthInfo=socket=" + other.socket)
-    for more, shown in ((), "inval:Wrong MUNGE key"), (("SlurmdParameters=compat_any_munge_key",), "idle:none"):
-        host.stop("slurmd")
-        host.configure(*lines, *more)
-        host.run("slurmd").ok()
-        head.wait_output("sinfo -h -n n3 -o %t:%E", shown)
-        equal("Wrong MUNGE key" in head.run("sinfo -R -n n3").ok().out, not more, "whether sinfo -R names the key")
+    host.stop("slurmd")
+    host.configure(*HEAD, N1, N2, "NodeName=n3 NodeAddr=127.0.0.1 Port=7003", "AuthInfo=socket=" + other.socket)
+    host.run("slurmd").ok()
+    head.wait_output("sinfo -h -n n3 -o %t:%E", "inval:Wrong MUNGE key")
+    check("Wrong MUNGE key" in head.run("sinfo -R -n n3").ok().out, "sinfo -R does not name the key")
 
 
 @test(sizes="ci full", build="plain", prolog=False)
@@ -298,35 +295,6 @@ def test_new_node_with_wrong_clock(t):
         equal(head.run("sinfo -h -n n1 -o %t:%E").ok().out, "idle:none\n", "the working node whose name was claimed")
         os.pwrite(skew.fileno(), struct.pack("q", 0), 0)
     head.wait_output("sinfo -h -o %N:%t:%E", "n[1-4]:idle:none", 90)
-
-
-@test(sizes="ci full", build="plain", seconds=900)
-def test_wrong_version_before_enrollment(t):
-    """The version replaces an earlier cause, and is not shown on a working node whose name the old agent claims."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    lines = (N2, "SlurmctldParameters=require_bound_requests")
-    site, head, node = start_pair(t, *lines)
-    node.run("slurmd").ok()
-    old_agent = os.path.join(t.dir, "slurmd")
-    os.symlink(local.find_program(release_build.build("0.3.0"), "muster-agent"), old_agent)
-    host = site.host("n2")
-    host.configure(*HEAD, N1, *lines, "AuthInfo=socket=" + Munge(t, os.path.join(t.dir, "other")).socket)
-    host.run("slurmd").refused("MUNGE")
-    head.wait_output("sinfo -R -n n2", "Wrong MUNGE key")
-    host.stop("slurmd")
-
-    host.configure(*HEAD, N1.replace("7001", "7003"), N2)
-    version = head.run("slurmctld -V").ok().out.split()[-1].rstrip(")")
-    reason = "Wrong version: the node has muster 0.3.0 and the controllers have " + version
-    for name in ("n1", "n2"):
-        host.run("%s -N %s" % (old_agent, name)).refused("require_bound_requests")
-        head.wait_output("grep 'agent of node %s' /var/log/slurm/slurmctld.log" % name, reason)
-        host.stop("slurmd")
-    head.wait_output("sinfo -h -R -n n2 -o %E", reason)
-    equal(head.run("sinfo -h -n n1 -o %t:%E").ok().out, "idle:none\n", "the working node whose name was claimed")
-    host.run("slurmd").ok()
-    head.wait_output("sinfo -h -n n2 -o %t:%E", "idle:none")
 
 
 @test()

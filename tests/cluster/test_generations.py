@@ -4,9 +4,8 @@ import shutil
 import signal
 import subprocess
 
-import release_build
 import rest
-from harness import Skip, check, equal, local, test, wait_until
+from harness import check, equal, local, test, wait_until
 from marked_jobs import Job
 from test_clusters import Follower
 from test_dynamic import new_host, start_head
@@ -347,30 +346,3 @@ def test_nodes_enrolled_after_the_backup(t):
     head.run("rm -r /var/lib/state && muster restore /var/lib/backup /var/lib/state --name head && slurmctld").ok()
     head.wait_output("sinfo -h -o %D:%t", "2:idle", 60)
     equal(sorted(head.run("srun -N2 hostname").ok().out.split()), ["d1", "n1"], "a job on both nodes")
-
-
-@test(sizes="full", build="plain", prolog=False, seconds=900)
-def test_restore_of_a_released_cluster(t):
-    """Backup, spool and agent are those of a release. The agent needs an upgrade, and keeps its job through it."""
-    if not release_build.available():
-        raise Skip("the releases are not in this repository")
-    for version in ("0.1.0", "0.2.0"):  # Later agents follow a restore.
-        c = t.cluster("v" + version, controllers=1, nodes=1, cpus=4, start=False)
-        for name in ("c1", "n1"):
-            local.describe(c.c, name)["build"] = release_build.build(version)
-        local.up(c.c)
-        survivor, ended = Job(c, "survivor"), Job(c, "ended", "--no-requeue")
-        saved = backup(c, "backup")
-        lengthen_log(c)
-        ended.completes_once()
-        c.run("muster", "key", "rotate").refused("too old")
-        for name in ("c1", "n1"):
-            del local.describe(c.c, name)["build"]
-        local.save(c.c)
-        restore(c, saved)
-        wait_until("doctor's finding", 60, lambda: "too old to follow" in c.run("muster", "doctor").out, 1)
-        c.stop("n1")
-        c.start("n1")
-        ended.expect(["NODE_FAIL"], [0])
-        Job(c, "new").completes_once()
-        survivor.completes_once()

@@ -6,11 +6,8 @@ import re
 import rest
 import wire
 from harness import USER, check, equal, local, test, wait_until
-from test_adoption import start_release
-from test_compatibility import install
 from test_monitoring import expect
 from test_suspects import SCRIPT
-from test_upgrade import adopt
 
 
 def update(c, words, **more):
@@ -98,22 +95,6 @@ def test_gpu_drain_refusals(t):
     client.post(rest.SLURM + "node/n1", {"gpus": "1", "state": ["DRAIN"], "reason": "by REST"}).ok()
     drain, = client.get(rest.SLURM + "node/n1").ok()["nodes"][0]["drained_gpus"]
     equal((drain["index"], drain["reason"], drain["user"]), (1, "by REST", "root"), "the drain through REST")
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_gpu_drain_before_adoption(t):
-    """Release 0.6.0 does not know the GPUs of the request, and must not drain the node instead."""
-    c, new = start_release(t, "0.6.0", gpus=2)
-    request = "NodeName=n1 GPUs=1 State=DRAIN Reason=ECC"
-    local.link_programs(new, c.dir)
-    update(c, request).refused("muster adopt")
-    install(c, new)
-    c.wait_registered()
-    update(c, request).refused("muster adopt")
-    equal((drains(c), node(c)["state"]), ([], ["IDLE"]), "the node before the adoption")
-    adopt(c)
-    update(c, request).ok()
-    equal(drains(c), [(1, "ECC")], "the drains after the adoption")
 
 
 @test()

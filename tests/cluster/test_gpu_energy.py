@@ -5,15 +5,11 @@ import pathlib
 import re
 import time
 
-import release_build
-from harness import USER, Skip, check, equal, local, test, wait_until
-from test_adoption import topics
+from harness import USER, check, equal, test, wait_until
 from test_gpu_usage import live, wait_released
 from test_gpus import cards, cluster, drained, rescan, shown
 from test_page_usage import open_browser
-from test_release import upgrade
 from test_shares import WAIT, with_shares
-from test_upgrade import adopt
 
 ON = {"AcctGatherEnergyType": "acct_gather_energy/gpu"}
 KWH = 3600000
@@ -222,36 +218,6 @@ def test_gpu_energy_of_nodes(t):
     finish(c)
     equal(consumed(c, job), [""], "the energy of a MIG instance")
     c.check_history()
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_gpu_energy_adoption(t):
-    """Release 0.4.0 ignored the key. A job that runs through the adoption is charged from then on."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = cluster(t, nvml=1, nodes=1, settings=ON, start=False)
-    local.describe(c.c, "c1")["build"] = release_build.build("0.4.0")
-    local.up(c.c, None, 120)
-    upgrade(c, "c1", c.c["build"])
-    set_counters(c, "n1", OLD)
-    before = start(c, "--gres=gpu:1")
-    set_counters(c, "n1", OLD + 1000)
-    finish(c)
-    equal((consumed(c, before), node_watts(c)), (["0"], ("0", "0")), "the results before the adoption")
-    check("GPU energy" in topics(c), "the plan does not list the change")
-    job = start(c, "--gres=gpu:1")
-    set_counters(c, "n1", OLD + 2000)
-    adopt(c)
-    counter = OLD + 2000
-
-    def is_charged():
-        nonlocal counter
-        counter += 1
-        set_counters(c, "n1", counter)
-        return live(c, job)[0]["energy_joules"]
-    wait_until("the first joules", 60, is_charged)
-    finish(c)
-    check(0 < int(consumed(c, job)[0]) <= counter - OLD - 2000, "the job was charged %s J", consumed(c, job))
 
 
 @test(sizes="ci full", prolog=False)

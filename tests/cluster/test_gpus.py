@@ -5,15 +5,14 @@ import json
 import os
 import signal
 
-import release_build
 from harness import USER, Skip, check, equal, local, test, wait_until
 from test_containers import bundle, oci, runtime
-from test_release import upgrade
 from test_steps import settle
+from upgrades import start_previous, upgrade
 
 SHOW = "echo cuda=$CUDA_VISIBLE_DEVICES nvidia=$NVIDIA_VISIBLE_DEVICES rocr=${ROCR_VISIBLE_DEVICES-none} job=$SLURM_JOB_GPUS on=$SLURM_GPUS_ON_NODE"
 # The tests that have this setting read from NVIDIA_VISIBLE_DEVICES which cards a process has.
-WITH_UUIDS = {"SlurmctldParameters": "compat_nvidia_variable"}
+WITH_UUIDS = {"SlurmctldParameters": "export_nvidia_visible_devices"}
 
 
 def cluster(t, nvml=8, settings=None, **options):
@@ -267,17 +266,12 @@ def test_gpu_unconfined_container(t):
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_gpu_upgrade(t):
-    """A job of the release keeps its GPU and no other; jobs of the new agent beside it can open devices that are no GRES."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = t.cluster(controllers=1, nodes=1, gpus=2, settings={"SelectTypeParameters": "CR_Core_Memory"}, start=False)
-    new_build, c.c["build"] = c.c["build"], release_build.build()
-    local.up(c.c)
+    """A job of the previous release and one of the new agent each open their own GPU, and the devices that are no GRES."""
+    c, new_build = start_previous(t, gpus=2, settings={"SelectTypeParameters": "CR_Core_Memory"})
     if len(local.stand_in_devices(c.dir, "other", 3)) < 3:
         raise Skip("this kernel has too few devices that may stand in for GPUs")
     look = "for d in n1-gpu0 n1-gpu1 other-gpu2; do (: <> %s/dev/$d) 2>/dev/null && printf \"$d \"; done; echo" % c.dir
     old = start_holder(c, "old", "%s; srun sh -c '%s'" % (look, look))
     upgrade(c, "n1", new_build)
     equal(finish(c, "new", start_holder(c, "new", look)), ["held 1", "n1-gpu1 other-gpu2 "], "a new job")
-    held, script, step = finish(c, "old", old)
-    equal((held, script, step.split()[0], "n1-gpu1" in step), ("held 0", "n1-gpu0 ", "n1-gpu0", False), "the old job and its new step")
+    equal(finish(c, "old", old), ["held 0", "n1-gpu0 other-gpu2 ", "n1-gpu0 other-gpu2 "], "the old job and its new step")

@@ -6,7 +6,6 @@ import pathlib
 
 import rest
 from harness import USER, check, equal, test, wait_until
-from test_adoption import check_phases, start_release
 from test_billing import OTHER, let_seconds_pass, table
 from test_import import write
 
@@ -158,23 +157,6 @@ def test_reserved_gpus_are_charged_once(t):
     equal(census.split()[-5:], ["2", "1", "1", "0", "4"], "the free, used, reserved, down and all GPUs")
     nodes = rest.Client(rest.serve(c), rest.token_of(c)).get("/muster/v1/nodes").ok()["nodes"]
     equal([node["gpus_free"] for node in nodes], [1, 1], "the free GPUs on the page")
-
-
-@test(sizes="ci full", prolog=False)
-def test_idle_reservations_wait_for_adoption(t):
-    c, new = start_release(t, "0.4.0")
-    c.run("sacctmgr", "-i", "add", "account", "ops").ok()
-    reserve(c, "team", "n1", "accounts=ops")
-    end = let_seconds_pass(2)
-    c.run("scontrol", "update", "nodename=n1", "comment=logged").ok()  # That release's reports end at the log's last entry.
-    period = ("start=uts%d" % (end - 1), "end=uts%d" % end)
-
-    def observe(c):
-        return {"charges": amounts(c, "cluster", "AccountUtilizationByUser", *period, "format=account,used"),
-                "allocated": amounts(c, "cluster", "Utilization", *period, "format=allocated")}
-
-    topics = check_phases(c, new, observe, {"charges": {("root",): CPUS, ("ops",): CPUS}, "allocated": {(): CPUS}})
-    check("Idle reservations" in topics, "the plan lists only %s", topics)
 
 
 @test(sizes="ci full", prolog=False)

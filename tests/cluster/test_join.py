@@ -10,9 +10,9 @@ import signal
 import subprocess
 import time
 
-import release_build
-import wire
 import host_cgroups
+import stored_clusters
+import wire
 from harness import USER, Cluster, Skip, check, equal, local, spread, test, wait_until
 from load import Load, recovery
 from test_kills import need_netns, only
@@ -27,10 +27,10 @@ ENTER = 'mount --bind "$1" "$2" && mount --bind "$1/hosts" /etc/hosts && hostnam
 class Site(Cluster):
     """Four hosts, each with its own network namespace, host name, /etc/hosts and directory `self.own`. Only c1 has a configuration."""
 
-    def __init__(self, t, controllers, ipv6=False):
+    def __init__(self, t, controllers, ipv6=False, name=None):
         need_netns()
         munge = self.munge = Munge(t, os.path.join(t.dir, "munge"))
-        super().__init__(t, "c", nodes=1, netns=True, gpus=0, start=False)
+        super().__init__(t, "c", name=name, nodes=1, netns=True, gpus=0, start=False)
         self.own = os.path.join(self.dir, "own")
         self.addresses = {h: "fd98::%d" % (k + 1) if ipv6 else local.describe(self.c, h)["addr"] for k, h in enumerate(HOSTS)}
         self.conf = "\n".join(controllers + [
@@ -370,27 +370,17 @@ def test_two_with_copied_keys(t):
 
 @test(sizes="ci full", build="plain", seconds=600)
 def test_join_after_upgrade(t):
-    """The release stored 127.0.1.1 as the first controller's address; others can join it nevertheless."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = Site(t, ["SlurmctldHost=c1", "SlurmctldHost=c2"])
-    c.path("c1", "etc/slurm.conf").write_text(c.conf.replace("SlurmctldHost=c2\n", ""))
-    c.path("c1", "var").mkdir()
-    c.make_key("c1")
-    c.run(local.find_program(release_build.build(), "musterd"), host="c1").ok()
-    job = c.sbatch("-H", "--wrap", "true", host="c1")
-    equal(c.members()["c1"][0], "127.0.1.1:6819", "the release's address")
-    c.kill("c1", signal.SIGTERM)
+    """Release 0.1.0 stored 127.0.1.1 as the first controller's address; others can join it nevertheless."""
+    c = Site(t, ["SlurmctldHost=c1"], name=stored_clusters.NAME)
+    stored_clusters.unpack(stored_clusters.special_case("loopback-address"), c.path("c1", ""))
     c.start("c1")
-    wait_until("the refusal of a token", 30, lambda: "muster adopt" in c.run("muster", "controller", "token", host="c1").err)
-    c.run("muster", "adopt", "--apply", host="c1").ok()
-    token = c.run("muster", "controller", "token", host="c1").ok().out.strip()
+    token = wait_until("a token", 60, lambda: c.run("muster", "controller", "token", host="c1").out.strip())
     c.join("c2", token).ok()
     c.join("c3", token).ok()
     c.run("muster", "controller", "transfer", "c2", host="c3").ok()
     c.wait_all_up("c2")
     c.kill("c1")
-    check(str(job) in c.run("squeue", "-h", host="c3").ok().out, "the job is lost")
+    equal(c.run("squeue", "-h", "-o", "%i", host="c3").ok().out, "1\n", "the stored job")
 
 
 @test(build="plain", seconds=90)

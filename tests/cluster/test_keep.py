@@ -8,7 +8,7 @@ from test_history import add, listed, members, promote, wipe
 from test_kills import FAST
 
 SPAN = "0-00:00:03"
-RULES = {"MusterKeepEvents": SPAN, "PurgeJobAfter": SPAN, "MusterKeepScripts": SPAN, "BlobRetention": SPAN}
+RULES = {"MusterKeepEvents": SPAN, "PurgeJobAfter": SPAN, "MusterKeepScripts": SPAN, "MusterKeepEnvironments": SPAN}
 
 
 def where(c, name):

@@ -1,17 +1,16 @@
 """A job that is purged as soon as it has finished still has its record and its result."""
 import concurrent.futures
-import glob
 import os
 import pathlib
 import signal
-import time
 
-import release_build
-from harness import Skip, check, equal, local, test, wait_until
+from harness import check, equal, local, test, wait_until
 from marked_jobs import Job
+from stored_clusters import special_case, start_agent, stored_cluster
 from test_generations import spawn
+from test_upgrade import wait_upgraded
 
-MIN_JOB_AGE, TASKS = 2, 30
+MIN_JOB_AGE = 2
 
 
 @test(sizes="ci full", prolog=False)
@@ -49,57 +48,24 @@ def test_parent_purged_during_submission(t):
     equal({job: row[0] for job, row in c.states().items()}, {parent: "COMPLETED", child: "COMPLETED"}, "the jobs")
 
 
-def fail_array(c, node, other):
-    """At feature version 6, tasks that fail at once on NODE stay COMPLETING until their siblings have run on OTHER.
-
-    One event then finishes and purges them. Returns the job IDs of all tasks."""
-    blocker = Job(c, "blocker-" + other, "--exclusive", "-w", other)
-    array = c.sbatch("-a", "1-%d" % TASKS, "--mem=16", "-o", "task-%A-%j", "--wrap", "exit 3")
-    since = {}
-
-    def is_overdue():
-        completing = c.run("squeue", "-h", "-t", "CG", "-o", "%A").ok().out.split()
-        return any(time.monotonic() - since.setdefault(job, time.monotonic()) > MIN_JOB_AGE + 1 for job in completing)
-    wait_until("tasks that stay COMPLETING on " + node, 60, is_overdue, 0.5)
-    blocker.let_finish()
-    wait_until("the purge of all tasks", 120, lambda: not c.run("squeue", "-h", "-t", "all").ok().out, 0.5)
-    jobs = {path.rpartition("-")[2] for path in glob.glob("%s/task-%d-*" % (c.home, array))}
-    equal(len(jobs), TASKS, "the tasks that ran")
-    return jobs
-
-
 def without_record(c, jobs):
-    lines = c.run("sacct", "-nP", "-o", "JobIDRaw,State,ExitCode").ok().out.split()
+    lines = c.run("sacct", "-nP", "-S", "2023-01-01", "-o", "JobIDRaw,State,ExitCode").ok().out.split()
     return sorted(job for job in jobs if job + "|FAILED|3:0" not in lines or job + ".batch|FAILED|3:0" not in lines)
 
 
-@test(sizes="ci full", build="plain", prolog=False, seconds=300)
+@test(sizes="ci full", prolog=False)
 def test_dropped_records_come_back(t):
-    if not release_build.available():
-        raise Skip("the releases are not in this repository")
-    settings = {"MinJobAge": str(MIN_JOB_AGE), "JobCompType": "jobcomp/filetxt", "JobCompLoc": t.dir + "/completions"}
-    c = t.cluster(controllers=1, nodes=2, cpus=4, settings=settings, start=False)
-    for name in ("c1", "n1", "n2"):
-        local.describe(c.c, name)["build"] = release_build.build("0.5.0")
-    local.up(c.c)
-    dropped = without_record(c, fail_array(c, "n1", "n2"))
-    check(dropped, "the release dropped no record")
-    t.say("the release dropped %d of %d records", len(dropped), TASKS)
-    c.stop("c1")
-    c.run("muster", "verify", c.dir + "/state/c1").refused("job records are missing: %d," % len(dropped))
-
-    del local.describe(c.c, "c1")["build"]
-    local.save(c.c)
+    """Release 0.5.0 lost the record of a job that one event both finished and purged."""
+    tasks, dropped = [str(job) for job in range(2, 32)], "7"
+    c = stored_cluster(t, special_case("dropped-records"), nodes=2, settings={"MinJobAge": str(MIN_JOB_AGE)})
+    c.run("muster", "verify", c.dir + "/state/c1").refused("job records are missing: 4,")
     c.start("c1")
-    c.wait_logged("c1", "Job records restored from the log: %d." % len(dropped))
-    equal(without_record(c, dropped), [], "the jobs without a record after the upgrade")
-    check("FAILED" in c.run("muster", "why", dropped[0]).ok().out, "muster why does not show the job's end")
-    check("FAILED" in c.run("scontrol", "show", "job", dropped[0], "--trail").ok().out, "the trail lacks the job's end")
-    check("FAILED (final)" in c.run("muster", "events", dropped[0]).ok().out, "the release's events lack the job's end")
-    Job(c, "successor", "-d", "afternotok:" + dropped[0]).completes_once()
-
-    jobs = fail_array(c, "n2", "n1")
-    equal(without_record(c, jobs), [], "the new jobs without a record")
-    for job in jobs:
-        c.wait_text(t.dir + "/completions", "JobId=%s " % job)
+    c.wait_logged("c1", "Job records restored from the log: 4.")
+    equal(without_record(c, tasks), [], "the jobs without a record after the upgrade")
+    check("FAILED" in c.run("muster", "why", dropped).ok().out, "muster why does not show the job's end")
+    check("FAILED" in c.run("scontrol", "show", "job", dropped, "--trail").ok().out, "the trail lacks the job's end")
+    check("FAILED (final)" in c.run("muster", "events", dropped).ok().out, "the release's events lack the job's end")
+    wait_upgraded(c)
+    start_agent(c, "n1")
+    Job(c, "successor", "-w", "n1", "-d", "afternotok:" + dropped).completes_once()
     check("every finished job has its record" in c.run("muster", "replay").ok().out, "the records are not verified")

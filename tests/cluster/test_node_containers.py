@@ -1,7 +1,7 @@
 """A plugin that starts one container for each node, as Pyxis does, finds all of the step's GPUs in it."""
 from harness import USER, check, equal, local, test, wait_until
-from test_compatibility import reconfigure
 from test_gpus import cluster
+from test_slurm_metrics import reconfigure
 from test_spank import build, plug
 
 # Each way to request and bind GPUs, and how many the step has on each of its nodes.
@@ -60,5 +60,5 @@ def test_node_container_gpus(t):
     equal(gpus_in_containers(c, "salloc", "-N1", "-n4", "--gpus=4", "srun", "-n2", "--gpus=2", "--gpu-bind=single:1"), [{2}],
           "the GPUs of a step that has half of the job's")
 
-    reconfigure(c, "SlurmctldParameters=compat_nvidia_variable").ok()
-    wait_until("the one GPU of version 0.3.0", 60, lambda: gpus_in_containers(c, *bound) == [{1}])
+    reconfigure(c, "SlurmctldParameters=export_nvidia_visible_devices").ok()
+    wait_until("the one GPU that the variable names", 60, lambda: gpus_in_containers(c, *bound) == [{1}])

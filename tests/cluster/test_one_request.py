@@ -4,8 +4,7 @@ import os
 import pathlib
 import subprocess
 
-import release_build
-from harness import USER, Skip, check, equal, local, test, wait_until
+from harness import USER, check, equal, local, test, wait_until
 
 OTHER = "daemon"
 EVENT_JOBS = 10000  # the most that one event names
@@ -99,36 +98,6 @@ def test_interrupted_scancel_of_many_jobs(t):
     check_none_started(c, *dependents)
     equal(states(c, "-u", OTHER), {"PENDING": 1}, "another user's held job")
     c.run("scancel", foreign).ok()
-
-
-@test(sizes="full", build="plain", prolog=False, seconds=900)
-def test_scancel_of_many_jobs_with_released_controller(t):
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = t.cluster(controllers=1, nodes=1, settings={"MaxJobCount": "20000"}, start=False)
-    c.c["controllers"]["c1"].update(build=release_build.build("0.3.0"))
-    local.up(c.c, None, 60)
-    dependents = submit_dependents(c, submit_many(c)[0])
-    c.run("scancel", "--me", user=USER, timeout=300).ok()
-    equal(set(states(c)), {"CANCELLED"}, "the jobs")
-    check_none_started(c, *dependents)
-
-
-@test(sizes="ci full", prolog=False)
-def test_resume_gives_the_reason_of_suspended_tasks(t):
-    c = t.cluster(controllers=1, nodes=1, settings={"SlurmctldParameters": "compat_resume_busy"})
-    array = c.sbatch("-a", "0-2", "-c2", "--mem=16", "--wrap", "test $SLURM_ARRAY_TASK_ID = 0 || sleep 600")
-    wait_until("two running tasks", 60, lambda: states(c) == {"COMPLETED": 1, "RUNNING": 2})
-    c.run("scontrol", "suspend", "%d_[1-2]" % array).ok()
-    others = [c.sbatch("-c2", "--mem=16", "--wrap", "sleep 600") for _ in range(2)]
-    wait_until("two jobs on their CPUs", 60, lambda: states(c)["RUNNING"] == 2)
-    for suspended, other in zip((2, 1), others):
-        c.run("scontrol", "resume", array).refused("are in use")
-        equal(states(c)["SUSPENDED"], suspended, "the suspended tasks")
-        c.run("scancel", other).ok()
-        c.wait_ended(other)
-        c.let_complete(other)
-    c.run("scancel", array).ok()
 
 
 @test(sizes="ci full", prolog=False)

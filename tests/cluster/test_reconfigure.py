@@ -5,9 +5,6 @@ import pathlib
 import re
 
 from harness import TOP, USER, check, equal, local, test, wait_until
-from test_adoption import output_of, shown_setting, start_release
-from test_compatibility import install
-from test_upgrade import adopt
 
 RESTARTED = "starting again to apply the new"
 # Values that the table of keys does not suggest.
@@ -98,9 +95,9 @@ def test_every_key(t):
     missed = [key for key, file, traits, values in keys if not any(takes_effect(c, key, file, traits, value) for value in values)]
     equal(missed, [], "the keys that are neither applied nor reported")
     equal(len(restarts(c)), sum("CONF_AGENT" in row[2] and "CONF_RESTART" not in row[2] for row in keys), "the agent's restarts")
-    write(c, "muster.conf", c.read("../muster.conf") + "SlurmctldHost=c2(127.0.0.1:1:2)\nSlurmctldParameters=compat_links\n")
+    write(c, "muster.conf", c.read("../muster.conf") + "SlurmctldHost=c2(127.0.0.1:1:2)\n")
     said = c.run("scontrol", "reconfigure", "--plan").err
-    check("SlurmctldHost=c2 takes effect when" in said and "compat_links takes" in said, "a warning is missing: %s", said)
+    check("SlurmctldHost=c2 takes effect when" in said, "the warning is missing: %s", said)
 
 
 @test(sizes="ci full", prolog=False)
@@ -153,6 +150,12 @@ def test_agent_stays_up(t):
     equal(restarts(c), ["GRES"], "the agent's restarts")
 
 
+def output_of(c, *options, script):
+    job = c.sbatch("-o", "out.%j", *options, c.script(script), user=USER)
+    c.wait_ended(job)
+    return c.read("out.%d" % job)
+
+
 def confinement(c):
     """Which of memory and devices a job is kept to."""
     script = "#!/bin/sh\necho started\ntrue <%s/dev/n1-gpu0 || echo devices\n" % c.dir
@@ -162,18 +165,16 @@ def confinement(c):
 
 @test(sizes="ci full", prolog=False)
 def test_task_plugin(t):
-    """cgroup.conf(5): the Constrain keys belong to task/cgroup, and are off by default."""
+    """cgroup.conf(5): ConstrainRAMSpace belongs to task/cgroup, and is off by default. Only ConstrainDevices=no frees the devices."""
     c = t.cluster(controllers=1, nodes=1, gpus=1)
     both = ["devices", "memory"]
-    for plugin, cgroup_conf, option, expected in (
-            ("task/affinity", local.CGROUP_CONF, None, []), ("task/none", "", None, []), (None, "", None, both),
-            ("task/cgroup", "", None, []), ("task/cgroup", "ConstrainDevices=yes\n", None, ["devices"]),
-            ("affinity,cgroup", local.CGROUP_CONF, None, both), ("task/none", "", "compat_confinement", both)):
+    for plugin, cgroup_conf, expected in (
+            ("task/affinity", local.CGROUP_CONF, ["devices"]), (None, "", both), ("task/cgroup", "", ["devices"]),
+            ("task/cgroup", "ConstrainDevices=no\n", []), ("affinity,cgroup", local.CGROUP_CONF, both), ("task/none", "", ["devices"])):
         set_key(c, "TaskPlugin", plugin)
-        set_key(c, "SlurmdParameters", option)
         write(c, "cgroup.conf", cgroup_conf)
         reconfigure(c)
-        equal(confinement(c), expected, "the confinement with %s, %r and %s" % (plugin, cgroup_conf, option))
+        equal(confinement(c), expected, "the confinement with %s and %r" % (plugin, cgroup_conf))
     set_key(c, "AccountingStoreFlags", "(null)")
     reconfigure(c)
     c.run("scontrol", "write", "config", c.home + "/written.conf").ok()
@@ -193,21 +194,8 @@ def test_running_job_keeps_its_gpu_numbers(t):
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_settings_wait_for_adoption(t):
-    c, new = start_release(t, "0.6.0", gpus=1, settings={"TaskPlugin": "task/none"})
-    install(c, new)
-    c.wait_registered()
-    c.run("muster", "config", "diff").ok()
-    equal((confinement(c), shown_setting(c, "HASH_VAL")), (["devices", "memory"], ["Match"]), "the state before the adoption")
-    adopt(c)
-    equal(confinement(c), [], "the confinement after the adoption")
-    c.run("scontrol", "write", "config", c.home + "/written.conf").ok()
-    check("TaskPlugin=task/none" in c.read("written.conf"), "the adoption did not store the key")
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_environments_are_purged(t):
-    """Only those of jobs that were submitted after the adoption, and that can be neither requeued nor restored."""
+    """Only those of jobs that can be neither requeued nor restored."""
     def submit(secret, *words, size=1):
         padding = {"PAD%d" % i: "x" * 100000 for i in range(1, size)}
         return c.sbatch(*words, "-o", "%j", "--wrap", "echo $SECRET", env={"SECRET": secret, **padding}, user=USER)
@@ -218,23 +206,15 @@ def test_environments_are_purged(t):
     def is_kept(job):
         return "SECRET=" in c.run("sacct", "-j", job, "--env-vars").out
 
-    c, new = start_release(t, "0.6.0", gpus=0,
-                           settings={"AccountingStoreFlags": "job_comment", "MinJobAge": "2", "SlurmctldDebug": "debug"})
-    install(c, new)
-    c.wait_registered()
-    set_key(c, "MusterPidsMax", "999")
-    check("the new MusterPidsMax takes effect when" in reconfigure(c), "no warning before the adoption")
-    old = submit("old", "-H")
-    adopt(c)
-    c.run("scontrol", "release", old).ok()
+    c = t.cluster(controllers=1, nodes=1, gpus=0,
+                  settings={"AccountingStoreFlags": "job_comment", "MinJobAge": "2", "SlurmctldDebug": "debug"})
     held, cancelled = submit("shared", "-H"), submit("cancelled", "-H")
-    c.wait_ended(old, submit("old"), submit("shared"))
+    c.wait_ended(submit("shared"))
     c.run("scancel", cancelled, user=USER).ok()
     purged = [submit("small"), submit("large", size=8)]
     c.wait_ended(*purged)
     wait_until("the purge", 240, lambda: not any(map(is_kept, purged)), pause=1)
     wait_until("the purge of the large environment's pieces", 240, lambda: purged_blobs() > len(purged), pause=1)
-    check(is_kept(old), "the environment of a job from before the adoption is gone")
     check("echo $SECRET" in c.run("sacct", "-j", purged[0], "-B").ok().out, "the script is gone")
     check(is_kept(cancelled), "a cancelled job cannot be restored")
     c.run("scontrol", "release", held).ok()

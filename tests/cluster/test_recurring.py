@@ -152,7 +152,7 @@ def test_scrontab_retention(t):
     """An entry's script stays while that of an ordinary job of the same age is purged."""
     span = "0-00:00:02"
     c = t.cluster(controllers=1, nodes=1,
-                  settings={"ScronParameters": "enable", "MinJobAge": "1", "MusterKeepScripts": span, "BlobRetention": span})
+                  settings={"ScronParameters": "enable", "MinJobAge": "1", "MusterKeepScripts": span, "MusterKeepEnvironments": span})
     c.run("scrontab", "-", stdin="@yearly echo kept\n").ok()
     job = c.sbatch("--wrap", "true")
     c.wait_ended(job)

@@ -16,10 +16,6 @@ import story_checks  # noqa: E402
 IN_GUEST = {"build": "plain", "host": "network", "prolog": False, "own_cpus": 1}
 SHORT_FORM = ["memory_limit", "recreated_output_directory", "follow_new_output", "user_spelling"]
 SHORT_STORIES = ["environment/modules-inherited", "environment/clean-and-resubmit"]
-# What each check says about release 0.5.0.
-RELEASED_FAULTS = {"recreated_output_directory": "the output files", "follow_new_output": "No such file or directory",
-                   "user_spelling": "Invalid account", "backup_to_nfs": "lacks the keys", "shared_memory_counts_once": "gives a MaxRSS of",
-                   "memory_limit": "was harmed"}
 
 
 def expect_no_failure(site, failures):
@@ -54,14 +50,6 @@ def test_reference_dgx(t):
 def test_reference_day(t):
     with reference_site.start() as site:
         expect_no_failure(site, story_checks.compare_all(site, story_checks.choose()))
-
-
-@test(sizes="full", seconds=900, **IN_GUEST)
-def test_reference_finds_faults(t):
-    """The checks must find the known faults of release 0.5.0."""
-    with reference_site.start("0.5.0") as site:
-        for name, symptom in RELEASED_FAULTS.items():
-            check(symptom in "".join(site_checks.run(site, [name])), "%s did not find the fault of release 0.5.0", name)
 
 
 @test(sizes="full", seconds=900, **IN_GUEST)

@@ -1,8 +1,7 @@
 """A job's request means the same to commands, controllers and agents, also where their releases differ."""
-import release_build
-from harness import Skip, check, equal, local, test
-from test_release import upgrade
-from test_upgrade import adopt
+from harness import check, equal, local, test
+from test_upgrade import wait_upgraded
+from upgrades import start_previous, upgrade
 
 
 @test(sizes="ci full", prolog=False)
@@ -19,15 +18,11 @@ def test_request_sizes(t):
         array.refused(text)
 
 
-def check_options(c, builds, adopted=False):
+def check_options(c, builds):
     """--segment acts in the controller, and the others in the agent."""
     for build in builds:
         local.link_programs(build, c.dir)
-        segmented = c.run("sbatch", "-W", "--segment=1", "--wrap=true")
-        if adopted:
-            segmented.ok()
-        else:
-            segmented.refused("topology/block")
+        c.run("sbatch", "-W", "--segment=1", "--wrap=true").ok()
         job = c.sbatch("-W", "-N2", "-n4", "--mem=50", "-m", "cyclic", "--mem-bind=none", "--exclusive=topo", "--wrap",
                        "echo $SLURM_MEM_BIND; srun -l printenv SLURM_NODEID | sort")
         equal(c.read("slurm-%d.out" % job), "none\n0: 0\n1: 1\n2: 0\n3: 1\n", "output with the commands of " + build)
@@ -37,22 +32,18 @@ def check_options(c, builds, adopted=False):
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_request_mixed_releases(t):
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = t.cluster(controllers=3, cpus=2, gpus=0, start=False)
-    builds = old, new = release_build.build("0.2.0"), c.c["build"]
-    c.c["build"] = old
-    local.up(c.c)
+    c, new = start_previous(t, controllers=3, nodes=2, cpus=2, gpus=0)
+    old = c.c["build"]
+    builds = old, new
     upgrade(c, "c1", new)
     check_options(c, builds)
-    upgrade(c, "c2", old)  # The release leads again.
+    upgrade(c, "c2", old)  # The previous release leads again.
     check_options(c, builds)
     for name in ("c2", "c3"):
         upgrade(c, name, new)
+    wait_upgraded(c)
     check_options(c, builds)
     for name in c.c["nodes"]:
         upgrade(c, name, new)
     c.wait_registered()
-    local.link_programs(new, c.dir)
-    adopt(c)
-    check_options(c, builds, adopted=True)
+    check_options(c, builds)

@@ -8,7 +8,6 @@ import inject
 from harness import USER, check, equal, local, test, wait_until
 from interactive import GPU, Command, check_gpus_are_free, check_records, make_cluster, over_tcp, record, wait_steps_recorded
 from test_mpi import WIRE
-from test_restart_releases import install, released_cluster
 
 SHELL = ("sh", "-c", "TASK")
 
@@ -30,14 +29,6 @@ def restart(c, how, *names):
         how(name)
     for name in names:
         c.start(name)
-
-
-def cluster_before_adoption(t):
-    """Its controllers cannot yet take a result from srun or salloc, so these wait for the agent."""
-    c, new = released_cluster(t, "0.6.0")
-    install(c, new, "c1", "n1", "n2")
-    local.link_programs(new, c.dir)
-    return c
 
 
 def wait_reconnected(c, commands):
@@ -86,11 +77,12 @@ def test_tasks_end_while_the_agent_is_away(t):
     check_gpus_are_free(c)
 
 
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_last_message_is_repeated(t):
-    """The agent is killed with the release, or the result of a step, in its socket."""
-    c = cluster_before_adoption(t)
+    """The agent is killed with the release, or the result of a step, in its socket. No controller can take the result instead."""
+    c = make_cluster(t, {"MessageTimeout": "2"})
     commands = start_all(c, "job")
+    c.stop("c1")
     with inject.paused(c, "n1"):
         for command in commands:
             command.finish()
@@ -98,6 +90,9 @@ def test_last_message_is_repeated(t):
             c.wait_text(command.err, "Waiting for the agent on n1", 60)
         local.signal_daemon(c.c, "n1", signal.SIGKILL, "down")
     restart(c, c.kill, "n1")
+    for command in commands:
+        command.check_exit()
+    c.start("c1")
     check_records(c, commands)
     for command in (command for command in commands if command.tasks == 2):
         equal(record(c, "%d.0" % command.job), command.expected_record(), "the step of " + command.name)
@@ -183,16 +178,19 @@ def test_holder_reconnects_while_it_is_busy(t):
     check_records(c, [busy])
 
 
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+@test(sizes="ci full", prolog=False)
 def test_interrupt_ends_the_wait_for_the_agent(t):
-    c = cluster_before_adoption(t)
+    """salloc waits only if no controller can take its result."""
+    c = make_cluster(t, {"MessageTimeout": "2"})
     command = Command(c, "job", "salloc", "-wn1", *SHELL)
     command.wait_started()
+    c.stop("c1")
     c.kill("n1")
     command.finish()
     c.wait_text(command.err, "Waiting for the agent on n1", 60)
     command.process.send_signal(signal.SIGINT)
     command.check_exit()
+    c.start("c1")
     c.start("n1")
     equal(c.wait_ended(command.job)[command.job][0], "CANCELLED", "the job")
 

@@ -1,20 +1,18 @@
 """Interactive jobs keep their results when the daemons change their release under them."""
 import os
 
-import release_build
-from harness import USER, Skip, equal, local, test, wait_until
+from harness import USER, equal, local, test
 from interactive import GPU, Command, check_gpus_are_free, check_records, make_cluster, over_tcp, wait_steps_recorded
+from test_upgrade import wait_upgraded
+from upgrades import previous_build
 
 SHELL = ("sh", "-c", "TASK")
-SRUN_EXITS_WITHOUT_AGENT = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
 
 
-def released_cluster(t, version):
-    """Returns the cluster, whose commands stay those of the release, and the new build."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = make_cluster(t, {"InactiveLimit": "8", "MusterHeartbeat": "1"}, start=False)
-    new, c.c["build"] = c.c["build"], release_build.build(version)
+def released_cluster(t, **settings):
+    """Returns the cluster, whose commands stay those of the previous release, and the new build."""
+    c = make_cluster(t, {"InactiveLimit": "8", "MusterHeartbeat": "1", **settings}, start=False)
+    new, c.c["build"] = c.c["build"], previous_build()
     local.up(c.c)
     return c, new
 
@@ -61,22 +59,21 @@ def finish(c, commands):
     check_records(c, commands)
 
 
-def check_upgrade(t, version):
-    c, new = released_cluster(t, version)
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+def test_interactive_upgrade(t):
+    c, new = released_cluster(t)
     c.run("salloc", "-wn1", "-J", "kept", user=USER, env={"SALLOC_NO_SHELL": "1"}).ok()
     in_gap, later = start_sruns(c, "gap"), start_sruns(c, "later") + start_sallocs(c) + [start_batch_job(c)]
     dead = Command(c, "dead", "salloc", "-wn1", GPU, "-J", "interactive", *SHELL)
     dead.wait_started()
     install(c, new, "c1", "n2")
+    wait_upgraded(c)
     c.stop("n1")
     dead.kill()
     for command in in_gap:
         command.finish()
-    for command in (command for command in in_gap if command.tasks == 1):
-        if version in SRUN_EXITS_WITHOUT_AGENT:
-            command.check_exit()
-        else:
-            c.wait_text(command.err, "Waiting for the agent", 60)
+    for command in in_gap:
+        command.check_exit()
     install(c, new, "n1")
     check_records(c, in_gap)
     equal(c.wait_ended(dead.job)[dead.job][0], "CANCELLED", "the job whose salloc has died")
@@ -88,9 +85,10 @@ def check_upgrade(t, version):
     local.link_programs(new, c.dir)
 
 
-def check_going_back(t, version):
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+def test_interactive_going_back(t):
     """The jobs have the new commands, and the old agent reads the new spool."""
-    c, new = released_cluster(t, version)
+    c, new = released_cluster(t, SlurmctldParameters="hold_feature_version")
     old = c.c["build"]
     install(c, new, "c1", "n1", "n2")
     local.link_programs(new, t.dir)
@@ -101,76 +99,9 @@ def check_going_back(t, version):
     for command in in_gap:
         command.finish()
     for command in in_gap:
-        c.wait_text(command.err, "Waiting for the agent", 60)
+        command.check_exit()
     install(c, old, "n1", "n2")
     check_records(c, in_gap)
     install(c, old, "c1", "n1")
     finish(c, later)
     check_gpus_are_free(c)
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_upgrade_0_1(t):
-    check_upgrade(t, "0.1.0")
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_upgrade_0_2(t):
-    check_upgrade(t, "0.2.0")
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_upgrade_0_3(t):
-    check_upgrade(t, "0.3.0")
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_upgrade_0_4(t):
-    check_upgrade(t, "0.4.0")
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_upgrade_0_5(t):
-    check_upgrade(t, "0.5.0")
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_upgrade_0_6(t):
-    check_upgrade(t, "0.6.0")
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_going_back_0_3(t):
-    check_going_back(t, "0.3.0")
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_going_back_0_4(t):
-    check_going_back(t, "0.4.0")
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_going_back_0_5(t):
-    check_going_back(t, "0.5.0")
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_going_back_0_6(t):
-    check_going_back(t, "0.6.0")
-
-
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
-def test_interactive_job_of_an_old_agent_ends(t):
-    """An old agent does not end the job of an old srun, so the cancellation that the controller has postponed takes effect."""
-    c, new = released_cluster(t, "0.4.0")
-    command = Command(c, "job", "srun", "-wn1", GPU, *SHELL)
-    command.wait_started()
-    wait_steps_recorded(c, [command])
-    install(c, new, "c1")
-    install(c, c.c["build"], "n1")
-    command.finish()
-    command.check_exit()
-    c.wait_logged("c1", "its srun could not release it")
-    wait_until("the cancellation", 60, lambda: c.states(command.job)[command.job][0] == "CANCELLED")
-    check_gpus_are_free(c)
-    local.link_programs(new, c.dir)

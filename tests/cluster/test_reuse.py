@@ -7,8 +7,8 @@ import re
 import shutil
 import time
 
-import release_build
 from harness import SLOW, USER, Skip, check, equal, local, size, test, wait_until
+from upgrades import previous_build
 
 V2 = os.path.exists("/sys/fs/cgroup/cgroup.controllers")
 USERS = (USER, "games")
@@ -84,10 +84,10 @@ def check_view(job_id, job, seen, max_rss_kib):
     equal(max_rss_kib >= JUNK_MIB << 10, job.junk_mib > 0, "%s: whether MaxRSS=%dK has the junk" % (what, max_rss_kib))
 
 
-def wait_for_nothing_kept(c, directories="*job_*"):
+def wait_for_nothing_kept(c):
     wait_until("the end of the step daemons", 30, lambda: not local.below(c.c))
     wait_until("the removal of the cgroups", 30, lambda: not [group for group in local.cgroups(c.c) if re.search("/(job|idle)_", group)])
-    wait_until("the removal of the spool directories", 30, lambda: not glob.glob(c.dir + "/spool/n1/" + directories))
+    wait_until("the removal of the spool directories", 30, lambda: not glob.glob(c.dir + "/spool/n1/*job_*"))
 
 
 def repeat_until_reused(what, run_round):
@@ -278,7 +278,7 @@ def test_signal_to_a_waiting_step_daemon(t):
     repeat_until_reused("step daemon", run_round)
 
 
-def run_burst(t, c, change_agent=lambda: None, directories="*job_*"):
+def run_burst(t, c, change_agent=lambda: None):
     """Every task runs once, although the agent is killed twice. The last four outlive it, and the next agent can cancel one.
 
     CHANGE_AGENT is called after the second kill. Returns the number of step daemons that the 100 tasks had."""
@@ -300,17 +300,11 @@ def run_burst(t, c, change_agent=lambda: None, directories="*job_*"):
     states = collections.Counter(line.split()[0] for line in c.run("sacct", "-XnP", "-j", job, "-o", "State").ok().out.splitlines())
     equal(states, {"COMPLETED": 99, "CANCELLED": 1}, "the states")
     equal(sorted(int(task) for task, _ in starts()), list(range(1, 101)), "the tasks that started")
-    wait_for_nothing_kept(c, directories)
+    wait_for_nothing_kept(c)
     daemons = {daemon for _, daemon in starts()}
     for name in ("starts", "finish"):
         os.unlink("%s/home/%s" % (c.dir, name))
     return len(daemons)
-
-
-def release_without_reuse():
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    return release_build.build("0.3.0")
 
 
 @test(sizes="ci full", seconds=300)
@@ -321,10 +315,8 @@ def test_agent_killed_in_a_burst(t):
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_released_agent_after_a_burst(t):
-    """It takes over reused step daemons and cgroups, and removes the idle cgroups. It ignores idle spool directories.
-
-    A node can go back only until the cluster adopts, so the controller is the release's."""
-    release = release_without_reuse()
+    """The previous release's agent takes over reused step daemons, cgroups and spool directories, and removes the idle ones."""
+    release = previous_build()
     c = t.cluster(controllers=1, nodes=1, cpus=4, start=False)
     new, c.c["build"] = c.c["build"], release
     c.c["nodes"]["n1"]["build"] = new
@@ -335,7 +327,7 @@ def test_released_agent_after_a_burst(t):
         local.save(c.c)
 
     def run_round():
-        if run_burst(t, c, lambda: use(release), "job_*") < 100:
+        if run_burst(t, c, lambda: use(release)) < 100:
             return True
         c.kill("n1")
         use(new)
@@ -348,9 +340,9 @@ def test_released_agent_after_a_burst(t):
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_released_step_daemon_in_a_burst(t):
-    """It cannot take another job, and is not given one."""
-    daemon = local.find_program(release_without_reuse(), "muster-shepherd")
+    """The previous release's step daemon takes further jobs from this agent."""
+    daemon = local.find_program(previous_build(), "muster-shepherd")
     c = t.cluster(controllers=1, nodes=1, cpus=4, start=False)
     c.c["nodes"]["n1"]["words"] = ["--shepherd", daemon]
     local.up(c.c)
-    equal(run_burst(t, c), 100, "the number of step daemons")
+    repeat_until_reused("step daemon", lambda: run_burst(t, c) < 100)

@@ -1,11 +1,13 @@
-"""Usage roll-ups seen from outside: far dates, and a query database that the released version wrote."""
+"""Usage roll-ups seen from outside: far dates, and a query database that release 0.1.0 wrote without them."""
+import json
 import os
+import pathlib
 import resource
 import signal
 
-import release_build
-from harness import Skip, check, equal, test
+from harness import check, equal, test
 from history_server import HistoryServer
+from stored_clusters import special_case, unpack
 
 NODES = """NodeName=n[1-4] CPUs=16
 PartitionName=all Nodes=ALL Default=YES MaxTime=UNLIMITED PriorityTier=1
@@ -20,9 +22,9 @@ WINDOWS = [("UTC", "2025-01-01", "2027-01-01"), ("Australia/Lord_Howe", "2025-10
 
 
 def all_reports(server, build):
-    """The lines are sorted, because earlier releases order accounts differently."""
-    return {(*report, zone): sorted(server.sreport(build, "-nP", "-t", "Seconds", *report, "start=" + start, "end=" + end,
-                                                   zone=zone).splitlines())
+    """The lines are sorted, because release 0.1.0 ordered accounts differently."""
+    return {" ".join([*report, zone]): sorted(server.sreport(build, "-nP", "-t", "Seconds", *report, "start=" + start, "end=" + end,
+                                                             zone=zone).splitlines())
             for report in REPORTS for zone, start, end in WINDOWS}
 
 
@@ -54,25 +56,20 @@ def days_to_roll_up(server, directory, build):
         return undisturbed.wait_for_rollups(60)
 
 
-def kill_at_write(server, write, build, release):
+def kill_at_write(server, write, build):
     child = server.start(build, LD_PRELOAD=os.path.join(build, "tests/cluster/libkill_at_write.so"), MUSTER_KILL_AT_WRITE=str(write))
     try:
         equal(child.wait(60), -signal.SIGKILL, "the end of the server at write %d" % write)
     finally:
         child.kill()
-    for reader in (release, build):
-        server.run(reader, "log/ctld/muster-history", "log", "verify", server.dir)
+    server.run(build, "log/ctld/muster-history", "log", "verify", server.dir)
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollups_of_released_database(t):
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    build, release = os.environ["MUSTER_BUILD"], release_build.build()
-    server = HistoryServer(os.path.join(t.dir, "a"), NODES)
-    server.generate(release, 300, *WORKLOAD, "--seed", t.seed)
-    with server.running(release):
-        expected = all_reports(server, release)
+    build, server = os.environ["MUSTER_BUILD"], HistoryServer(os.path.join(t.dir, "a"), NODES)
+    unpack(special_case("no-rollups"), server.dir)
+    expected = json.loads(pathlib.Path(server.dir, "reports.json").read_text())
     days = days_to_roll_up(server, os.path.join(t.dir, "b"), build)
 
     os.symlink(server.view, os.path.join(server.dir, "view"))  # where muster-history looks
@@ -80,16 +77,11 @@ def test_rollups_of_released_database(t):
     # The first few writes store the longest job duration and the progress of the search for dropped records, and mark the
     # database. Their number depends on the length of the log. Each further one stores a day.
     for write in (1, 2, 2, 2, 2, 2, 2, 8):
-        kill_at_write(server, write, build, release)
+        kill_at_write(server, write, build)
     left = days_to_roll_up(server, os.path.join(t.dir, "c"), build)
     check(left < days, "no day was stored before the kills")
     for write in (4, 6):
-        kill_at_write(server, write, build, release)
-    with server.running(release):
-        equal(all_reports(server, release), expected, "the released version's reports of a half-converted database")
+        kill_at_write(server, write, build)
     with server.running(build):
         equal(server.wait_for_rollups(60), left - 3 - 5, "the days that were left to do")
         equal(all_reports(server, build), expected, "the reports from roll-ups")
-        equal(all_reports(server, release), expected, "the released command's reports from roll-ups")
-    with server.running(release):
-        equal(all_reports(server, build), expected, "the new command's reports from the released server")

@@ -5,8 +5,6 @@ import time
 
 import inject
 from harness import USER, check, equal, local, test, wait_until
-from test_adoption import start_release
-from test_compatibility import install
 from outcomes import checks, testbed
 from outcomes.case import COMPLETED
 from outcomes.checks import Run
@@ -57,14 +55,6 @@ def update(c, job, setting):
     c.run("scontrol", "update", "JobId=%d" % job, setting).ok()
 
 
-def start_before_adoption(t):
-    c, new = start_release(t, "0.5.0", nodes=2, cpus=8, gpus=0)
-    testbed.install_scripts(c)
-    install(c, new)
-    c.wait_registered()
-    return c
-
-
 def time_out_with_late_first_node(c):
     """Returns the records."""
     with inject.paused(c, "n1"):
@@ -86,20 +76,6 @@ def test_timeout_with_late_first_node(t):
     timed_out = [Run("TIMEOUT", KILLED_STEPS)]
     equal(time_out_with_late_first_node(start(t, nodes=2)),
           {"plain": timed_out, "echo": timed_out, "successor": [Run("CANCELLED", {})]}, "the records")
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_timeout_before_adoption(t):
-    """The nodes enforce the limit, and the step daemons do so for an absent agent."""
-    c = start_before_adoption(t)
-    equal({name: runs[0].result for name, runs in time_out_with_late_first_node(c).items()},
-          {"plain": "TIMEOUT", "echo": "TIMEOUT", "successor": "CANCELLED"}, "the jobs' states")
-    job = c.sbatch("-wn1", "-t1", "--wrap", "trap 'touch signalled; exit 0' TERM; touch began; sleep 600 & wait", user=USER)
-    c.read("began", 60)
-    c.stop("n1")
-    c.read("signalled", 90)
-    c.start("n1")
-    equal(c.wait_ended(job)[job][0], "TIMEOUT", "the job whose agent was away")
 
 
 @test(sizes="ci full", build="plain", prolog=False)

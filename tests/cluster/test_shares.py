@@ -2,12 +2,11 @@
 import json
 import os
 
-import release_build
-from harness import USER, Skip, check, equal, local, test, wait_until
+from harness import USER, check, equal, local, test, wait_until
 from test_gpus import WITH_UUIDS, cards, cluster, drained, shown
-from test_release import upgrade
-from test_upgrade import adopt
 from test_steps import settle
+from test_upgrade import wait_upgraded
+from upgrades import previous_build, upgrade
 
 SHOW = ("echo cuda=${CUDA_VISIBLE_DEVICES-none} uuid=${NVIDIA_VISIBLE_DEVICES-none} shards=${SLURM_SHARDS_ON_NODE-none} "
         "mps=${CUDA_MPS_ACTIVE_THREAD_PERCENTAGE-none}")
@@ -152,31 +151,27 @@ def test_segments(t):
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_shards_upgrade(t):
-    """Controllers of two versions agree on a configuration with shards and blocks. A job of the release keeps its shards."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
+    """Controllers of two versions agree on a configuration with shards and blocks. A job of the previous release keeps its shards."""
     c = t.cluster(controllers=3, nodes=1, gpus=2, settings={"GresTypes": "gpu,shard", "TopologyPlugin": "topology/block"}, start=False)
-    new_build, c.c["build"] = c.c["build"], release_build.build()
+    new_build, c.c["build"] = c.c["build"], previous_build()
     conf = local.default_conf(c.c)[0].replace("Gres=gpu:test:2", "Gres=gpu:test:2,shard:8") + "BlockName=b Nodes=n1\nBlockSizes=1\n"
     local.write(os.path.join(t.dir, "shares.conf"), conf)
     local.up(c.c, os.path.join(t.dir, "shares.conf"), 120)
     local.link_programs(new_build, t.dir)
     new_commands = {"PATH": t.dir + "/bin:" + os.environ["PATH"]}
-    old = c.sbatch("--gres=shard:6", "--mem=50", "-o", "old", "--wrap", "echo began; %s; srun sh -c '%s'" % (WAIT % "old.go", SHOW),
+    old = c.sbatch("--gres=shard:3", "--mem=50", "-o", "old", "--wrap", "echo began; %s; srun sh -c '%s'" % (WAIT % "old.go", SHOW),
                    user=USER)
     wait_until("the job of the release", 60, lambda: "began" in c.read("old", 60))
     upgrade(c, "c1", new_build)
     c.run("scontrol", "reconfigure", env=new_commands).ok()
-    c.run("sbatch", "--segment=1", "--wrap", "true", env=new_commands).refused("needs feature version 3")
     c.check_equal()
     for name in ("n1", "c2", "c3"):
         upgrade(c, name, new_build)
-    c.run("sbatch", "--segment=1", "--wrap", "true", env=new_commands).refused("needs feature version 3", "muster adopt")
-    adopt(c, new_commands)
+    wait_upgraded(c)
     c.run("srun", "--segment=1", "--mem=50", "true", env=new_commands).ok()
     equal(c.run("srun", "--gres=shard:2", "--mem=50", "sh", "-c", SHOW, user=USER, env=new_commands).ok().out,
-          "cuda=0 uuid=none shards=2 mps=none\n", "a new job beside the old one")
-    equal(finish(c, "old", old), ["began", "cuda=none uuid=none shards=none mps=none"], "the job of the release")
+          "cuda=1 uuid=none shards=2 mps=none\n", "a new job beside the old one")
+    equal(finish(c, "old", old), ["began", "cuda=0 uuid=none shards=3 mps=none"], "the job of the release")
     c.wait_idle()
     c.run("scontrol", "reconfigure", env=new_commands).ok()
     equal(c.run("sinfo", "-ho", "%G").ok().out, "gpu:test:2,shard:test:8\n", "the idle node's resources")

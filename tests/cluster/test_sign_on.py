@@ -8,10 +8,7 @@ import rest
 from browser import Browser
 from harness import USER, check, equal, local, test, wait_until
 from mock_provider import DISCOVERY, Provider
-from test_adoption import start_release
-from test_compatibility import install
 from test_tokens import restart_with, submit_with, user_of
-from test_upgrade import adopt
 
 
 def parameters(t, issuer, more="userclaimfield=upn"):
@@ -63,20 +60,6 @@ def test_provider_changes_its_key(t):
                                "userclaimfield=upn,jwks_uri=%s/keys?appid=1|%s/keys" % (provider.issuer, second.issuer)))
     c.run("musterd", "--fetch-jwks").ok()
     wait_until("the keys of both", 30, lambda: all(submit_with(c, each.token()).code == 0 for each in (provider, second)))
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_provider_keys_of_0_5(t):
-    """Outdated keys do not stop an upgrade."""
-    provider = Provider(t, USER)
-    local.write(t.dir + "/jwks.json", json.dumps(provider.documents["/keys"]), 0o644)
-    c, new = start_release(t, "0.5.0", settings={"AuthAltTypes": "auth/jwt", "AuthAltParameters": parameters(t, provider.issuer)})
-    provider.change_key()
-    install(c, new)
-    c.wait_registered()
-    equal(verdicts(c), ["warning"], "the doctor's verdict before the adoption")
-    adopt(c)
-    equal(verdicts(c), ["fault"], "the doctor's verdict after the adoption")
 
 
 @test(sizes="ci full", prolog=False)

@@ -4,8 +4,7 @@ import concurrent.futures
 import os
 import pathlib
 
-import release_build
-from harness import USER, Skip, check, equal, local, test, wait_until
+from harness import USER, check, equal, test, wait_until
 
 TASKS = 2500
 
@@ -80,24 +79,6 @@ def test_queue_is_current_before_the_database(t):
         stall.unlink()
     equal((squeue.out.split(), squeue.err), (["CANCELLED"] * jobs, ""), "the queue during the stall")
     equal(c.run("sacct", "-nX", "-ostate%20", "-j", ",".join(ids)).ok().out.count("CANCELLED"), jobs, "the cancelled jobs in the history")
-
-
-@test(sizes="ci full", build="plain", prolog=False, seconds=900)
-def test_released_command_reports_what_is_left(t):
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    released = release_build.build("0.3.0")
-    c, array, stop = cluster_with_split_array(t, 1)
-    local.link_programs(released, c.dir)
-    c.run("scontrol", "update", "jobid=%d" % array, "comment=reached", user=USER, timeout=120).ok()
-    equal(c.run("squeue", "-h", "-r", "-j", array, "-o%k").ok().out.split(), ["reached"] * TASKS, "the comments")
-    stop.touch()
-    scancel = c.run("scancel", array, user=USER).refused("still working on it")
-    left = states(c, array)["PENDING"]
-    check(left and "about %d jobs are left" % left in scancel.err, "%d are left, but scancel printed %r", left, scancel.err)
-    local.link_programs(c.c["build"], c.dir)
-    stop.unlink()
-    wait_until("the rest", 120, lambda: states(c, array) == {"CANCELLED": TASKS})
 
 
 @test(sizes="ci full", prolog=False, seconds=240)

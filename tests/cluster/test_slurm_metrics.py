@@ -11,13 +11,19 @@ import time
 
 import jwt_signer
 from harness import TOP, USER, check, equal, local, test, wait_until
-from test_compatibility import reconfigure
 from test_monitoring import get, query
 from test_tokens import key_file
 
 ENABLED = {"MetricsType": "metrics/openmetrics"}
 PAGES = "jobs", "jobs-users-accts", "nodes", "partitions", "scheduler"
 MIB = 1 << 20
+
+
+def reconfigure(c, *lines):
+    """Replaces the lines that the last call added to the file."""
+    conf = pathlib.Path(c.dir, "muster.conf")
+    conf.write_text(conf.read_text().partition("# added\n")[0] + "# added\n" + "".join(line + "\n" for line in lines))
+    return c.run("scontrol", "reconfigure")
 
 
 def port_of(c, name="c1"):

@@ -13,36 +13,24 @@ def reconfigure(c, file, line):
 
 
 @test(sizes="ci full", prolog=False)
-def test_partition_lists_option(t):
+def test_partition_list_with_association(t):
     c = t.cluster(controllers=1, nodes=1, settings={"AccountingStorageEnforce": "limits"})
     reconfigure(c, "muster.conf", "PartitionName=a Nodes=n1\nPartitionName=b Nodes=n1")
     c.run("sacctmgr", "-i", "add", "account", "lab").ok()
     c.run("sacctmgr", "-i", "add", "user", USER, "account=lab", "partition=a,b").ok()
     c.run("sbatch", "-p", "a,b", "--wrap", "true", user=USER).refused("Multiple partition job request")
-    reconfigure(c, "muster.conf", "SlurmctldParameters=compat_partition_lists")
-    job = c.sbatch("-p", "a,b", "--wrap", "true", user=USER)
-    equal(c.wait_ended(job)[job][0], "COMPLETED", "the job with the option")
 
 
-def output_after_slow_login(t, seconds, **settings):
+@test(sizes="ci full", prolog=False)
+def test_slow_login(t):
     """Only the node sees the slow profile."""
-    c = t.cluster(controllers=1, nodes=1, start=False, settings={"GetEnvTimeout": "1", **settings})
+    c = t.cluster(controllers=1, nodes=1, start=False, settings={"GetEnvTimeout": "1"})
     profile = os.path.join(t.dir, "profile")
-    local.write(profile, "sleep %d; export FROM_PROFILE=loaded\n" % seconds)
+    local.write(profile, "sleep 3; export FROM_PROFILE=loaded\n")
     private = ["unshare", "-m", "sh", "-c", 'mount --bind "$0" /etc/profile && exec "$@"', profile]
     plain = local.command_of
     with mock.patch.object(local, "command_of", lambda conf, name: (private if name == "n1" else []) + plain(conf, name)):
         local.up(c.c)
     job = c.sbatch("--export=NONE", "-o", "out", "--wrap", "echo ${FROM_PROFILE:-missing}")
     c.wait_ended(job)
-    return c.read("out").splitlines()
-
-
-@test(sizes="ci full", prolog=False)
-def test_slow_login(t):
-    equal(output_after_slow_login(t, 3), ["loaded"], "the job's output")
-
-
-@test(sizes="ci full", prolog=False)
-def test_slow_login_with_old_timeout(t):
-    equal(output_after_slow_login(t, 30, SlurmdParameters="compat_login_timeout")[-1], "missing", "the job's output")
+    equal(c.read("out"), "loaded\n", "the job's output")

@@ -5,11 +5,10 @@ import re
 import shutil
 import subprocess
 
-import release_build
 import rest
 from compat import slurm_root
 from driver import isolation
-from harness import TOP, USER, Skip, check, equal, local, test, wait_until
+from harness import TOP, USER, check, equal, local, test, wait_until
 from plain_hosts import Site
 from relay import SubmitHost
 from test_first_start import HEAD, N1
@@ -372,18 +371,6 @@ def test_spank_configless(t):
         ran = host.run("SLURM_CONF_SERVER=localhost srun --trace-flag printenv TRACE_task_init", user=USER).ok()
         equal(ran.out, "value\n", "the plugin's variable")
     head.run("chmod o+w /etc/slurm/trace.plugin; scontrol reconfigure").refused("others can write")
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_spank_old_agent(t):
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = t.cluster(controllers=1, nodes=1, start=False)
-    c.c["nodes"]["n1"]["build"] = release_build.build("0.2.0")
-    local.up(c.c)
-    configure(c, "MusterSpank=yes")
-    wait_until("the node to leave service", 60, lambda: "upgrade this node" in c.run("sinfo", "-h", "-R", "-o", "%E").out)
-    check(c.run("scontrol", "update", "nodename=n1", "state=resume").code, "the old node was resumed")
 
 
 @test(sizes="full", build="plain", seconds=1800, host="network", prolog=False)

@@ -8,14 +8,12 @@ import re
 import shutil
 import time
 
-import release_build
 import rest
 import wire
-from harness import SLOW, TOP, USER, Skip, check, equal, local, test, wait_until
+from harness import SLOW, TOP, USER, check, equal, local, test, wait_until
 from test_fork import Fork
 from test_join import Site
-from test_release import upgrade
-from test_upgrade import adopt
+from upgrades import previous_build
 
 SUBMIT, EVENT, FILTERED = 10, 12, 460
 # A job's name selects its rule. Each call appends "name pid uid" to the file calls.
@@ -510,23 +508,14 @@ def test_submit_filter_failover(t):
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_submit_filter_released_clients(t):
-    """Version 0.1.0 ignored the filter, so it acts from the adoption. Its commands are then filtered, and show the refusals."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = t.cluster(controllers=3, nodes=1, start=False, settings={"JobSubmitPlugins": "lua", "MessageTimeout": "60"})
-    new_build, c.c["build"] = c.c["build"], release_build.build()
-    local.up(c.c)
-    local.link_programs(c.c["build"], c.home)
-    local.link_programs(new_build, c.dir)
+    """The commands of the previous release are filtered, and show the refusals."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MessageTimeout": "60"})
+    local.link_programs(previous_build(), c.home)
     write_script(c, 'HOME = "%s"\n%s' % (c.home, RULES))
-    configure(c, "PartitionName=gpu Nodes=n1")
-    for name in local.daemons(c.c):
-        upgrade(c, name, new_build)
+    configure(c, "JobSubmitPlugins=lua", "PartitionName=gpu Nodes=n1")
 
     def old(command, *words):
         return c.run(c.home + "/bin/" + command, *words)
-    old("sbatch", "-H", "-J", "refuse", "--wrap", "true").ok()
-    check("JobSubmitPlugins begins to act" in adopt(c), "the adoption does not name the filter")
     job = old("sbatch", "--parsable", "-H", "-J", "route", "--wrap", "true").ok().out.strip()
     old("scontrol", "update", "job=" + job, "timelimit=50").ok()
     equal(shown(c, job, "%P %l"), "gpu 30:00", "the job")

@@ -8,10 +8,9 @@ import pwd
 import time
 
 import jwt_signer as jwt
-import release_build
 import rest
-from harness import USER, Skip, check, equal, local, test, wait_until
-from upgrades import upgrade
+from harness import USER, check, equal, local, test, wait_until
+from upgrades import start_previous, upgrade
 
 
 def key_file(path, content, mode=0o600):
@@ -195,11 +194,7 @@ def test_token_keys_reload(t):
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_token_upgrade(t):
     """During a rolling upgrade, tokens, commands and controllers of both versions work in every combination."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = t.cluster(controllers=3, nodes=1, start=False, settings={"AuthAltTypes": "auth/jwt"})
-    new_build, c.c["build"] = c.c["build"], release_build.build()
-    local.up(c.c)
+    c, new_build = start_previous(t, controllers=3, settings={"AuthAltTypes": "auth/jwt"})
     local.link_programs(c.c["build"], t.dir)
     tokens = [rest.token_of(c, USER)]
     local.link_programs(new_build, c.dir)

@@ -355,7 +355,6 @@ def test_node_without_cgroups(t):
 
 @test(prolog=False)
 def test_disabled_cgroups_are_not_used(t):
-    """test_adoption.py has an upgraded cluster, which uses them until it adopts."""
     site, head, node = start_pair(t)
     node.write("/etc/slurm/cgroup.conf", "CgroupPlugin=disabled\n")
     node.configure(*HEAD, N1)

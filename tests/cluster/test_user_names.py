@@ -3,10 +3,9 @@ import pathlib
 import subprocess
 
 from harness import check, equal, test, wait_until
-from test_adoption import start_release
-from test_compatibility import install
+from stored_clusters import special_case, stored_cluster
 from test_groups import bind_group_file
-from test_upgrade import adopt
+from test_upgrade import wait_upgraded
 
 LOGIN, LOWER, ALIAS = "First.Last@ad.example.org", "first.last@ad.example.org", "flast"
 UID = 54001
@@ -120,18 +119,13 @@ def test_user_names_before_the_directory(t):
     check('sacctmgr modify user "bob" set NewName="ubuntu"' in c.run("muster", "doctor").out, "the doctor does not name bob")
 
 
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+@test(sizes="ci full", build="plain", prolog=False)
 def test_user_names_of_0_5(t):
+    """That release stored names as they were typed. The account has LOWER, and the reservation both LOWER and LOGIN."""
     bind_passwd_file(t)
     add_to_directory(t, UID, LOGIN, LOWER, ALIAS)
-    c, new = start_release(t, "0.5.0", gpus=0, settings=ENFORCED)
-    sacctmgr(c, "add account lab")
-    sacctmgr(c, "add user %s account=lab" % LOWER)
-    reserve(c, "%s,%s" % (LOWER, LOGIN))
-    install(c, new)
-    c.wait_registered()
-    submit(c).refused("Invalid account")
-    check('NewName="%s"' % LOGIN in c.run("muster", "doctor").out, "the doctor does not name the user")
-    adopt(c)
+    c = stored_cluster(t, special_case("user-names"), settings=ENFORCED)
+    c.start("c1")
+    wait_upgraded(c)
     wait_until("the login names", 30, lambda: members(c) == [LOGIN] and reserved_for(c) == LOGIN)
     submit(c, "--reservation=class").ok()

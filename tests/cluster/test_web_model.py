@@ -220,3 +220,14 @@ def test_web_beside_slurmrestd(t):
     ran = subprocess.run([TOP + "/tests/compat/rest/run"], stdin=subprocess.DEVNULL, capture_output=True, text=True)
     check(ran.returncode == 0, "%s", (ran.stdout + ran.stderr)[-20000:])
     t.say("%s", ran.stdout.splitlines()[-1])
+
+
+@test(prolog=False)
+def test_web_pending_tasks(t):
+    """The page's routes count each pending task of an array, and jobs/state has only Slurm's members."""
+    c = t.cluster(controllers=1, nodes=1, gpus=0, settings=TOKENS)
+    c.sbatch("--array=1-5", "--hold", "--wrap", "true", user=USER)
+    client = rest.Client(rest.serve(c), rest.token_of(c, USER))
+    equal([client.get(rest.MUSTER + "queue").ok()["pending"], client.get(rest.MUSTER + "plan").ok()["totals"]["pending"]], [5, 5],
+          "the pending jobs")
+    equal(sorted(client.get(SLURM + "jobs/state").ok()["jobs"][0]), ["job_id", "state"], "a job of jobs/state")

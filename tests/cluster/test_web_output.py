@@ -9,15 +9,11 @@ import socket
 import stat
 import struct
 
-import release_build
 import rest
-from harness import USER, Skip, check, equal, local, test, wait_until
+from harness import USER, check, equal, local, test, wait_until
 from openapi_check import Document
 from rest import MUSTER, SLURM
-from test_adoption import topics
 from test_hangs import file_server
-from test_release import upgrade
-from test_upgrade import adopt
 
 OTHER = "games"
 TOKENS = {"AuthAltTypes": "auth/jwt"}
@@ -218,28 +214,3 @@ def test_web_provider_options(t):
     c.run("muster-web", "--oidc-client=muster", user=USER).refused("both --oidc-issuer and --oidc-client")
     for issuer in ("http://id.example.org", "http://localhost.example.org", "id.example.org", "https://", "https://a; script-src *"):
         c.run("muster-web", "--oidc-client=muster", "--oidc-issuer=" + issuer, user=USER).refused("Invalid --oidc-issuer")
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_web_output_adoption(t):
-    """The new programs explain themselves to a controller of 0.4.0, and an upgrade alone shows no output."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    c = t.cluster(controllers=1, nodes=1, settings=TOKENS, start=False)
-    local.describe(c.c, "c1")["build"] = release_build.build("0.4.0")
-    local.up(c.c, None, 120)
-    client = rest.Client(rest.serve(c), rest.token_of(c, USER))
-    job = c.sbatch("--gres=gpu:1", "-o", "out", "--wrap", "echo hello; sleep 600", user=USER)
-    c.wait_text("out", "hello")
-    c.run("muster", "web").refused("MusterWebURL", "--url")
-    c.run("muster", "web", "--url", client.url).refused("too old", "scontrol token")
-    equal(c.run("muster", "logs", "--tail=1", job).ok().out, "hello\n", "the tail")
-    output(client, job).refused(409, "too old")
-    equal([row["job_id"] for row in client.get(MUSTER + "queue").ok()["jobs"]], [job], "the queue")
-    upgrade(c, "c1", c.c["build"])
-    c.wait_registered()
-    output(client, job).refused(409, "muster adopt")
-    check("Output on the web page" in topics(c), "the plan does not list the change")
-    adopt(c)
-    equal(data(output(client, job)), b"hello\n", "the output after the adoption")
-    c.run("scancel", job).ok()

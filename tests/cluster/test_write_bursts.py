@@ -1,16 +1,12 @@
-"""Kills and readers while a controller writes much. Release 0.4.0 skips the write-ahead log of its query database then."""
-import fcntl
+"""Kills and readers while a controller writes much."""
 import os
 import re
-import signal
-import struct
 
-import release_build
 import storage
 import wire
-from harness import Skip, check, equal, local, test, wait_until
+from harness import check, equal, local, test
+from stored_clusters import special_case, stored_cluster
 from test_kills import Disk
-from test_upgrade import use
 
 JOBS, COMMENT_BYTES = 150, 30000
 
@@ -23,9 +19,11 @@ def stored_position(c):
 class Queue:
     """Held jobs whose comments are rewritten, which writes megabytes for little CPU time."""
 
-    def __init__(self, c):
-        self.c, self.number, self.position = c, 0, 0
-        c.run("muster", "bench", "submit", "-c", 16, "-n", JOBS, timeout=100).ok()
+    def __init__(self, c, number=0):
+        """NUMBER counts the rewrites that the cluster has had. Without any, the jobs are submitted."""
+        self.c, self.number, self.position = c, number, 0
+        if not number:
+            c.run("muster", "bench", "submit", "-c", 16, "-n", JOBS, timeout=100).ok()
 
     def comment(self):
         return "%d-%s" % (self.number, "x" * COMMENT_BYTES)
@@ -49,52 +47,20 @@ def check_undamaged(c):
     equal([line for line in storage.logged(c, "c1").splitlines() if "damaged" in line or "verify" in line], [], "alarms")
 
 
-def skips_its_log(c):
-    """Release 0.4.0 locks the first byte of the database's directory meanwhile."""
-    fd = os.open(storage.state(c, "c1") / "view", os.O_RDONLY)
-    try:
-        found = fcntl.fcntl(fd, fcntl.F_OFD_GETLK, struct.pack("hhqqi4x", fcntl.F_WRLCK, 0, 0, 1, 0))
-    finally:
-        os.close(fd)
-    return struct.unpack_from("h", found)[0] != fcntl.F_UNLCK
-
-
-def kill_loses_batches(c, queue):
-    """Kills c1 if it skips its log, and leaves it down if its files then lack changes. A flush just before leaves none out."""
-    queue.rewrite()
-    os.kill(local.child_of(c.c, "c1"), signal.SIGSTOP)
-    if not skips_its_log(c):
-        os.kill(local.child_of(c.c, "c1"), signal.SIGCONT)
-        return False
-    c.kill("c1")
-    if stored_position(c) < queue.position:
-        return True
-    c.start("c1")
-    queue.check()
-    return False
-
-
 @test(sizes="ci full", build="plain", prolog=False, seconds=300)
 def test_release_killed_in_write_burst(t):
-    """This build opens what 0.4.0 leaves, and 0.4.0 opens what a kill of this build leaves."""
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    release = release_build.build("0.4.0")
-    c = storage.cluster(t, 1, scrub_msec=2000, start=False)
-    for name in local.daemons(c.c):
-        use(c, name, release)
-    local.up(c.c, None, 60)
-    queue = Queue(c)
-    wait_until("a kill that the write-ahead log does not cover", 200, lambda: kill_loses_batches(c, queue))
-    for build in (c.c["build"], release):
-        use(c, "c1", build)
-        c.start("c1")
-        queue.check()
-        check(stored_position(c) >= queue.position, "the files lack served changes")
-        queue.rewrite()
-        queue.check()
-        check_undamaged(c)
-        c.kill("c1")
+    """Release 0.4.0 skipped the write-ahead log of its query database in a burst. After a kill, only its Raft log has the changes."""
+    served_position = 167
+    c = stored_cluster(t, special_case("write-burst"))
+    c.c["controllers"]["c1"]["env"] = {"MUSTER_SCRUB_MSEC": "2000"}
+    check(stored_position(c) < served_position, "the stored query database lacks nothing")
+    c.start("c1")
+    queue = Queue(c, 1)
+    queue.check()
+    check(stored_position(c) >= served_position, "the files lack served changes")
+    queue.rewrite()
+    queue.check()
+    check_undamaged(c)
 
 
 @test(sizes="ci full", build="plain", prolog=False, seconds=300)

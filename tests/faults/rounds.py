@@ -201,8 +201,7 @@ class Rounds:
         bed.note("all checks passed")
 
     def begin(self):
-        if self.bed.knows("with_job_states"):
-            self.listen()
+        self.listen()
         self.usual_warnings = observe.health(self.bed).findings
         self.check_healed()
         equal(len(list(self.work.directory.glob("gpu.*"))), len(self.bed.nodes) + 1, "GPUs that the first jobs have locked")

@@ -15,9 +15,8 @@ METRICS_PORT = 9341
 SETTINGS = {"SlurmdTimeout": limits.NODE_TIMEOUT, "MusterHeartbeat": limits.HEARTBEAT, "ReturnToService": 0, "KillWait": 2,
             "MusterMetrics": ":%d" % METRICS_PORT, "PurgeJobAfter": "6months", "HealthCheckInterval": 10, "DefMemPerCPU": 64,
             "UnkillableStepTimeout": 12, "GroupUpdateTime": 2, "PreemptType": "preempt/partition_prio", "PreemptMode": "REQUEUE",
-            "SlurmctldParameters": "enable_expedited_requeue", "MaxArraySize": 1001, "MaxBatchRequeue": limits.MAX_BATCH_REQUEUE}
-# Left out for a build that does not know them.
-NEWER_SETTINGS = {"MusterOutageHold": limits.OUTAGE_HOLD, "MusterGpuTimeout": limits.GPU_TIMEOUT}
+            "SlurmctldParameters": "enable_expedited_requeue", "MaxArraySize": 1001, "MaxBatchRequeue": limits.MAX_BATCH_REQUEUE,
+            "MusterOutageHold": limits.OUTAGE_HOLD, "MusterGpuTimeout": limits.GPU_TIMEOUT}
 # Some of the clusters have these too, and UsePAM.
 SITE_PROGRAMS = ("Prolog", "Epilog")
 SITE_PROGRAM = "#!/bin/sh\n[ -e $0.fails ] || exit 0\necho $SLURMD_NODENAME >>$0.fails\nexit 1\n"
@@ -77,12 +76,8 @@ class Testbed(Cluster):
             self.new_boot_id(node)
             inject.preload(self, node, "boot", MUSTER_BOOT_ID="%s/boot.%s" % (self.dir, node))
 
-    def knows(self, word, program="musterd"):
-        return word.encode() in pathlib.Path(local.find_program(self.c["build"], program)).read_bytes()
-
     def up(self, with_site_settings, with_plugin):
         settings = self.c["set"]
-        settings.update({key: value for key, value in NEWER_SETTINGS.items() if self.knows(key)})
         settings["HealthCheckProgram"] = self.dir + "/site/health"
         for key in SITE_PROGRAMS if with_site_settings else ():
             settings.update({key: "%s/%s" % (self.dir, key), "UsePAM": 1})

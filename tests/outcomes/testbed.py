@@ -8,7 +8,6 @@ import shutil
 import threading
 import time
 
-import release_build
 from harness import local
 
 from .checks import Mark
@@ -45,8 +44,6 @@ def make_pipe(c, job_name, suffix):
 
 def start_cluster(t, has_controller_programs):
     c = t.cluster(nodes=len(NODES) + 2, cpus=CPUS, memory=256 * CPUS, gpus=0, settings=SETTINGS, start=False)
-    if release := os.environ.get("MUSTER_OUTCOMES_RELEASE"):  # Its site programs need more than the usual targets.
-        c.c["build"] = release_build.build(release, ["log/program/muster-program"])
     install_scripts(c)
     programs = ["Prolog", "Epilog"] + (["PrologSlurmctld", "EpilogSlurmctld"] if has_controller_programs else [])
     c.c["set"].update(dict.fromkeys(programs, c.home + "/program.sh"))

@@ -199,16 +199,19 @@ def find_packages(software):
         return []
     if software == "tree":
         return list(debs.build(quick=True).values())
-    if software in release_build.COMMITS:
-        return list(debs.build_release(software).values())
+    if software == release_build.PREVIOUS:
+        return list(debs.build_release().values())
     found = [path for name in debs.NAMES for path in pathlib.Path(software).glob(name + "_*.deb")]
-    check(len(found) == len(debs.NAMES), "%s is not tree, slurm, a release or a directory with one version of the packages", software)
+    check(len(found) == len(debs.NAMES), "%s is not tree, slurm, %s or a directory with one version of the packages", software,
+          release_build.PREVIOUS)
     return found
 
 
 @contextlib.contextmanager
 def start(software="tree", name=None, profile=Site):
-    """Yields a new Site. SOFTWARE is "tree", "slurm", a release or a directory of packages. attach() finds it by its NAME."""
+    """Yields a new Site. SOFTWARE is "tree", "slurm", the number of the previous release or a directory of packages.
+
+    attach() finds the site by its NAME."""
     os.environ.setdefault("MUSTER_BUILD_PLAIN", str(release_build.TOP / "build"))
     packages = find_packages(software)
     root = roots.for_muster(packages) if packages else roots.for_slurm()

@@ -61,12 +61,7 @@ def restore(bed, fault):
     yield
     end_daemons(bed, fault.targets)
     empty(bed.state(fault.target))
-    # Release 0.2.0 cannot restore into a mount point.
-    target = bed.state(fault.target) if bed.knows("MusterOutageHold") else bed.root / "restored"
-    bed.insist("muster", "restore", backup, target, "--name", fault.target)
-    if target != bed.state(fault.target):
-        shutil.copytree(target, bed.state(fault.target), dirs_exist_ok=True)
-        shutil.rmtree(target)
+    bed.insist("muster", "restore", backup, bed.state(fault.target), "--name", fault.target)
     forget_since(bed, taken, ended)
     bed.start(fault.target)
     add_controllers(bed, fault.targets[1:])
