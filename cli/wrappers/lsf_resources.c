@@ -14,14 +14,15 @@
 
 enum { CONF_MAX = 1 << 20, SUSPICIOUS_LIMIT_MIB = 256 };
 
-/* The first letter of LSF_UNIT_FOR_LIMITS in lsf.conf, or 0. Workflow tools read the same file. */
-static char configured_unit(struct mu_arena *arena)
+/* The first letter of LSF_UNIT_FOR_LIMITS in lsf.conf, or 0. Workflow tools read the same file.
+ * ERR may be NULL, or tells why the file was not read. */
+static char configured_unit(struct mu_arena *arena, struct mu_err *err)
 {
 	const char *directory = getenv("LSF_ENVDIR"), *value;
 	char *text, unit = 0;
 
 	if (cli_read_text(mu_arena_printf(arena, "%s/lsf.conf", directory ? directory : "/etc"), CONF_MAX,
-			  arena, &text, NULL))
+			  arena, &text, err))
 		return 0;
 	for (char *line; (line = strsep(&text, "\n"));)
 		if ((value = wrapper_value_of(line + strspn(line, " \t"), "LSF_UNIT_FOR_LIMITS")))
@@ -32,8 +33,11 @@ static char configured_unit(struct mu_arena *arena)
 static int read_size(struct wrapper_job *job, const char *text, char default_unit, int64_t *ret_mib,
 		     struct mu_err *err)
 {
-	char unit = configured_unit(job->arena);
+	struct mu_err unread = {0};
+	char unit = configured_unit(job->arena, &unread);
 
+	if (unread.code == MU_ESYNTAX)
+		cli_warning(job->cli, "%s", unread.text);
 	if (unit && !strchr("kmgtp", unit))
 		return mu_fail(err, MU_EINVAL,
 			       "LSF_UNIT_FOR_LIMITS in lsf.conf must be KB, MB, GB, TB or PB");
@@ -45,7 +49,7 @@ static int read_size(struct wrapper_job *job, const char *text, char default_uni
 int lsf_read_memory_limit(struct wrapper_job *job, struct lsf_resources *r, const char *text,
 			  struct mu_err *err)
 {
-	r->limit_in_default_unit = !text[strspn(text, "0123456789.")] && !configured_unit(job->arena);
+	r->limit_in_default_unit = !text[strspn(text, "0123456789.")] && !configured_unit(job->arena, NULL);
 	return read_size(job, text, 'k', &r->limit_mib, err);
 }
 

@@ -76,6 +76,8 @@ def test_bsub_options(t):
     check_fields(c, bsub(c, "-b", "2040:3:4:5:06", "true"), "EligibleTime=2040-03-04T05:06:00", "-b")
     pathlib.Path(c.home, "lsf.conf").write_text("# units\nLSF_UNIT_FOR_LIMITS=MB\n")
     check_fields(c, bsub(c, "-H", "-M", "300", "true", env={"LSF_ENVDIR": c.home}), "MinMemoryNode=300M", "lsf.conf")
+    pathlib.Path(c.home, "lsf.conf").write_text("LSF_UNIT_FOR_LIMITS=MB\n", "utf-16")
+    check("UTF-16" in c.run("bsub", "-H", "-M", "300", "true", env={"LSF_ENVDIR": c.home}).ok().err, "no warning for lsf.conf")
     check("-M counts in KB" in c.run("bsub", "-H", "-M", "4000", "true").ok().err, "no warning for a limit of 4 MB")
 
     script = "\ufeff#BSUB -J 'two words' -W 2:00\n#BSUB -n 2\n#SBATCH --comment=kept\ntrue\n#BSUB -x\n"
