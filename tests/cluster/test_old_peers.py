@@ -151,4 +151,6 @@ def test_refused_node_still_times_out(t: Test) -> None:
     c.stop("n1")
     wait_until("the loss of the job", 60, lambda: c.states(job)[job][0] == "NODE_FAIL")
     upgrade(c, "n1", new)
+    c.wait_registered("n1")
+    c.run("scontrol", "update", "nodename=n1", "state=resume").ok()  # Any invalid node that times out stays drained.
     wait_until("the return of n1", 60, lambda: "n1" in local.idle_nodes(c.c))
