@@ -72,7 +72,7 @@ groups:
           summary: "The backups of {{ $labels.job }} have lacked the keys for two days"
           description: They cannot restore a lost host. Use muster backup --keys, or see journalctl -u muster-backup for the cause.
       - alert: MusterMixedVersions
-        # The leader knows of agents of an earlier release.
+        # The leader also knows of old history servers, and of controllers that are down.
         expr: >-
           max by (job) (muster_condition{condition="upgrade_unfinished"}) == 1
           or count by (job) (count by (job, version) (muster_build_info)) > 1
@@ -80,7 +80,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The daemons of {{ $labels.job }} run different versions"
-          description: Finish the upgrade. muster doctor --nodes names the nodes that are behind, and muster adopt --plan the controllers.
+          description: Finish the upgrade. muster adopt --plan names what holds it back.
   - name: muster-workload
     rules:
       - alert: MusterNodeDown

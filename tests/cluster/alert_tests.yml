@@ -72,7 +72,7 @@ tests:
   - name: upgrades
     interval: 5m
     input_series:
-      - {series: 'muster_condition{job="agents", instance="c1", level="warning", condition="upgrade_unfinished"}', values: 1x100}
+      - {series: 'muster_condition{job="history", instance="c1", level="warning", condition="upgrade_unfinished"}', values: 1x100}
       - {series: 'muster_build_info{job="patch", instance="c1", version="0.8.0"}', values: 1x100}
       - {series: 'muster_build_info{job="patch", instance="c2", version="0.8.1"}', values: 1x100}
       - {series: 'muster_build_info{job="held", instance="c1", version="0.8.0"}', values: 1x100}
@@ -83,11 +83,10 @@ tests:
       - eval_time: 7h
         alertname: MusterMixedVersions
         exp_alerts:
-          - exp_labels: {job: agents, severity: warning}
+          - exp_labels: {job: history, severity: warning}
             exp_annotations:
-              summary: The daemons of agents run different versions
-              description: &finish >-
-                Finish the upgrade. muster doctor --nodes names the nodes that are behind, and muster adopt --plan the controllers.
+              summary: The daemons of history run different versions
+              description: &finish Finish the upgrade. muster adopt --plan names what holds it back.
           - exp_labels: {job: patch, severity: warning}
             exp_annotations: {summary: The daemons of patch run different versions, description: *finish}
       - eval_time: 1h
