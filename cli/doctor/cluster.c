@@ -194,11 +194,6 @@ static void check_clocks(struct doctor *d)
 
 		if (!c->ping)
 			continue;
-		if (!c->ping->has_now_usec) {
-			report_skip(&d->report, CHECK_CLOCKS, "controller %s is too old to report its time",
-				    c->name);
-			continue;
-		}
 		int64_t certain = llabs(c->ahead_usec) - c->round_trip_usec / 2;
 		largest = llabs(c->ahead_usec) > largest ? llabs(c->ahead_usec) : largest;
 		if (certain < CLOCK_WARNING_USEC)

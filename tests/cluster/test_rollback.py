@@ -1,13 +1,16 @@
-"""Until it adopts a release, a cluster can go back to the release that it came from, with all its data."""
+"""With hold_feature_version, a cluster can go back to the previous release with all its data and its running jobs."""
+import concurrent.futures
 import shutil
 
-import release_build
 import release_data
 import storage
-from harness import Skip, equal, local, test, wait_until
+from harness import USER, equal, local, test, wait_until
 from release_data import check_answers, check_results, gate, open_gate, submit
-from test_release import check_commands, upgrade
-from test_upgrade import adopt, level_of
+from test_upgrade import level_of, wait_upgraded
+from upgrade_load import Service, check_commands
+from upgrades import previous_build, upgrade
+
+HOLD = "hold_feature_version"
 
 
 def install(c, build, names):
@@ -30,20 +33,17 @@ def finish_job(c, name, job):
     equal((c.read(name + ".out"), len(c.read(name + ".started"))), ("done\n" * 2, 2), "output and starts of " + name)
 
 
-def check_not_adopted(c, level):
-    wait_until("the note in the list", 30, lambda: c.run("muster", "controller", "list").out.count("not adopted)") == len(c.controllers()))
-    if level < 4:
-        c.run("muster", "key", "rotate").refused("muster adopt")
+def check_held(c, level):
+    c.run("muster", "adopt").refused(HOLD)
+    wait_until("the note in the list", 30,
+               lambda: c.run("muster", "controller", "list").out.count("(feature version held)") == len(c.controllers()))
     equal({level_of(c, name) for name in c.controllers()}, {level}, "the feature version")
 
 
-def check_rollback(t, version, controllers):
-    if not release_build.available():
-        raise Skip("the released commit is not in the git history")
-    settings = {**release_data.SETTINGS, "PrologTimeout": "600", "FastSchedule": "1"}  # Releases up to 0.5.0 did not store these.
-    c = t.cluster(controllers=controllers, cpus=8, gpus=0, settings=settings, start=False)
-    new, old = c.c["build"], release_build.build(version)
-    c.c["build"] = old
+def check_rollback(t, controllers):
+    old = previous_build()
+    c = t.cluster(controllers=controllers, cpus=8, gpus=0, settings={**release_data.SETTINGS, "SlurmctldParameters": HOLD}, start=False)
+    new, c.c["build"] = c.c["build"], old
     for controller in c.c["controllers"].values():
         controller["env"] = {"MUSTER_SNAPSHOT_ENTRIES": "64"}
     local.up(c.c)
@@ -65,7 +65,7 @@ def check_rollback(t, version, controllers):
         c.start(name)
     c.leader(60)
     c.wait_registered()
-    check_commands(c, None)
+    check_commands(c)
     if controllers > 1:  # What a controller rebuilds from its peers must suit the release too.
         for name, part in (("c2", "view"), ("c3", "raft/raft")):
             c.stop(name)
@@ -74,51 +74,40 @@ def check_rollback(t, version, controllers):
             c.start(name)
             storage.wait_logged(c, name, "has rebuilt its", before)
             c.check_equal(90)
-    check_not_adopted(c, level)
+    service = Service(t, c)
+    interactive = concurrent.futures.ThreadPoolExecutor().submit(
+        c.run, "srun", "--mem=200", "sh", "-c", gate(c, "srun") + "; echo survived; exit 8", user=USER, timeout=600)
+    c.read("srun.started", 60)
+    check_held(c, level)
     answers = release_data.record_answers(c, finished + [requeued])
     backup = release_data.write_exports(c)
 
     install(c, old, reversed(daemons))
     check_answers(c, answers, "after going back")
-    equal(release_data.replay(c, "backup"), backup, "the release's replay of a backup made before the adoption")
+    equal(release_data.replay(c, "backup"), backup, "the release's replay of a backup made under the hold")
     finish_job(c, "back", job)
+    open_gate(c, "srun")
+    equal((interactive.result().code, interactive.result().out), (8, "survived\n"), "an srun that was attached while going back")
+    service.finish()
     release_data.release_pending(c)
     check_results(c, pending)
-    check_commands(c, None)
+    check_commands(c)
     c.check_history()
 
     job = start_job(c, "forward")
     install(c, new, daemons)
-    check_not_adopted(c, level)
-    adopt(c)
+    check_held(c, level)
+    local.write(c.dir + "/muster.conf", c.read("../muster.conf").replace("SlurmctldParameters=" + HOLD, ""))
+    c.run("scontrol", "reconfigure").ok()
+    wait_upgraded(c)
     finish_job(c, "forward", job)
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollback(t):
-    check_rollback(t, release_build.PREVIOUS, 3)
+    check_rollback(t, 3)
 
 
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_rollback_0_5(t):
-    check_rollback(t, "0.5.0", 3)
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_rollback_0_4(t):
-    check_rollback(t, "0.4.0", 3)
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_rollback_0_3(t):
-    check_rollback(t, "0.3.0", 3)
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+@test(sizes="full", build="plain", seconds=900, prolog=False)
 def test_rollback_one_controller(t):
-    check_rollback(t, "0.2.0", 1)
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_rollback_0_2(t):
-    check_rollback(t, "0.2.0", 3)
+    check_rollback(t, 1)

@@ -38,15 +38,6 @@ def level_of(c, name):
     return wire.one(answer, 5)
 
 
-def adopt(c, env=None, level=None):
-    """Gives the output of the command, once every running controller has the new feature version."""
-    wait_until("the last upgraded daemon's report", 60, lambda: c.run("muster", "adopt", "--plan", env=env, timeout=150).code == 0)
-    out = c.run("muster", "adopt", "--apply", env=env, timeout=150).ok().out
-    running = [name for name in c.controllers() if local.child_of(c.c, name)]
-    wait_until("the new feature version", 60, lambda: {level_of(c, name) for name in running} == {level or own_level()})
-    return out
-
-
 def wait_upgraded(c, level=None):
     """Waits until every running controller has this build's feature version, or LEVEL."""
     running = [name for name in c.controllers() if local.child_of(c.c, name)]
