@@ -60,6 +60,7 @@
 #include "proto/base/compare.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
+#include "proto/config/conf_fields.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/extra_keys.h"
@@ -336,7 +337,7 @@ static int config_diff(struct cli *c, const Mu__ConfigRow *held, bool json)
 	    cli_read_conf(path, &c->arena, &text, &err) ||
 	    mu_conf_parse(path, text, cli_read_conf_beside, no_note, (void *)path, &c->arena, &mine, &err))
 		return cli_failed(c, &err);
-	a = sorted_lines(c, mu_conf_fold(held->config, &c->arena), &na);
+	a = sorted_lines(c, mu_conf_fold(mu_config_without_removed_keys(held->config, &c->arena), &c->arena), &na);
 	ProtobufCBinaryData active_hash = held->config->source_hash;
 	bool is_same_file = active_hash.len == mine->source_hash.len &&
 			    memcmp(active_hash.data, mine->source_hash.data, active_hash.len) == 0;

@@ -8,6 +8,7 @@
 
 #include "cli/client/people.h"
 #include "proto/base/map.h"
+#include "proto/config/conf_fields.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/extra_keys.h"
 #include "proto/schema/event.pb-c.h"
@@ -261,7 +262,7 @@ void settings_add_config(struct settings *s, const Mu__Config *config)
 {
 	if (!config)
 		return;
-	const Mu__Config *c = mu_conf_fold(config, s->arena);
+	const Mu__Config *c = mu_conf_fold(mu_config_without_removed_keys(config, s->arena), s->arena);
 
 	for (size_t i = 0; i < c->n_key; i++)
 		settings_add(s, c->key[i]->key ? c->key[i]->key : "", c->key[i]->value);

@@ -424,7 +424,6 @@ static int configuration(struct undo *u, struct mu_err *err)
 		r->reconfigure = mu_arena_alloc(&u->c->arena, sizeof *r->reconfigure);
 		mu__reconfigure_ask__init(r->reconfigure);
 		r->reconfigure->config = before->config;
-		before->config->has_is_current = true; /* Settings that did not act then must not act now. */
 		r->reconfigure->file = before->file;
 		r->reconfigure->n_file = before->n_file;
 		r->reconfigure->has_undoes = true;

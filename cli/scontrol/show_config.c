@@ -16,6 +16,7 @@
 #include "log/os/nss.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf_cgroup.h"
+#include "proto/config/conf_fields.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/extra_keys.h"
@@ -410,7 +411,7 @@ int scontrol_show_config(struct scontrol *s)
 			    err.code == MU_ECONNECT ? mu_strerror(err.code) : err.text);
 		return 1;
 	}
-	l.config = row->config;
+	l.config = mu_config_without_removed_keys(row->config, l.arena);
 	collect(&l);
 	if (s->json)
 		return print_json(&l);

@@ -51,7 +51,7 @@ static uint32_t count_ports(const struct agent *a, const struct agent_placing *p
 
 	if (!p->ask->default_ports)
 		return p->ask->resv_ports;
-	if (!mu_conf_is_current(a->live) || !mu_conf_word_given(a->live, MU_WORD_MpiParams_ports))
+	if (!mu_conf_word_given(a->live, MU_WORD_MpiParams_ports))
 		return 0;
 	for (size_t i = 0; i < p->n_part; i++)
 		tasks = p->part[i]->n_task > tasks ? p->part[i]->n_task : tasks;

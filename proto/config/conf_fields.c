@@ -81,6 +81,22 @@ bool mu_config_enable_all_settings(Mu__Config *config)
 	return changed;
 }
 
+Mu__Config *mu_config_without_removed_keys(const Mu__Config *config, struct mu_arena *arena)
+{
+	Mu__Config *copy = mu_arena_dup(arena, config, sizeof *config);
+
+	copy->key = (Mu__KeyValue **)mu_arena_alloc(arena, (config->n_key + 1) * sizeof(Mu__KeyValue *));
+	copy->n_key = 0;
+	for (size_t i = 0; i < config->n_key; i++) {
+		const char *name = config->key[i]->key;
+		int row = name ? mu_conf_find_key(name) : -1;
+
+		if (row < 0 || mu_conf_keys[row].use != CONF_GONE)
+			copy->key[copy->n_key++] = config->key[i];
+	}
+	return copy;
+}
+
 void mu_config_complete(Mu__Config *config, const Mu__Config *active)
 {
 	(void)mu_config_enable_all_settings(config);

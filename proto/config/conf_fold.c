@@ -186,7 +186,6 @@ Mu__Config *mu_conf_fold(const Mu__Config *config, struct mu_arena *arena)
 {
 	Mu__Config *ret = mu_arena_dup(arena, config, sizeof *ret);
 
-	ret->earlier = NULL;
 	fold_nodes(config, arena, ret);
 	ret->partition = mu_arena_alloc(arena, (config->n_partition + 1) * sizeof *ret->partition);
 	for (size_t i = 0; i < config->n_partition; i++)

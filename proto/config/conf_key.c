@@ -815,7 +815,7 @@ void conf__print_keys(const Mu__Config *config, bool cgroup, struct mu_buf *out)
 	for (size_t i = 0; i < config->n_key; i++) {
 		const Mu__KeyValue *pair = config->key[i];
 		int row = pair->key && pair->value ? mu_conf_find_key(pair->key) : -1;
-		if (row < 0 || (mu_conf_keys[row].use == CONF_CGROUP) != cgroup)
+		if (row < 0 || mu_conf_keys[row].use == CONF_GONE || (mu_conf_keys[row].use == CONF_CGROUP) != cgroup)
 			continue;
 		bool is_given = mu_conf_presence_matters(row) && mu_conf_is_given(config, row);
 		if (!*pair->value || !strcmp(pair->value, "(null)")) {

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "proto/config/conf.h"
+#include "proto/config/conf_fields.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/conf_shares.h"
@@ -116,7 +117,7 @@ int mu_conf_write(const Mu__Config *config, struct mu_buf *out, struct mu_buf *g
 {
 	struct mu_arena arena = {0};
 	struct written written = {gres, cgroup};
-	Mu__Config *text = in_text(config, &arena), *back;
+	Mu__Config *text = in_text(mu_config_without_removed_keys(config, &arena), &arena), *back;
 	int rc;
 
 	mu_conf_print(text, out, gres, cgroup);

@@ -177,8 +177,6 @@ Mu__KeyValue **mu_conf_step_settings(const Mu__Config *config, struct mu_arena *
 	size_t count = 0;
 
 	for (int i = 0; i < MU_CONF_KEYS; i++) {
-		if (i == MU_KEY_SrunPortRange && !mu_conf_is_current(config))
-			continue;
 		found[count] =
 		    mu_conf_keys[i].traits & CONF_STEPS ? find_pair(config, mu_conf_keys[i].name) : NULL;
 		count += found[count] != NULL;

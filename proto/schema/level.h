@@ -1,7 +1,7 @@
-/* proto/schema/level.h: the feature version (level) from which each rule or capability holds.
+/* proto/schema/level.h: the feature version (level) from which each rule holds.
  *
- * The names come from proto/schema/rules.def. The scheduler tests one with sch__since, agents with agent_predates, and
- * commands with cli_predates. */
+ * The names come from proto/schema/rules.def. Only code that applies events or reads stored data tests one, usually with
+ * sch__since. */
 #ifndef PROTO_SCHEMA_LEVEL_H
 #define PROTO_SCHEMA_LEVEL_H
 
@@ -11,7 +11,6 @@
 enum sch_level {
 #define MU_RELEASE(version, ...) SCH__BEFORE_VERSION_##version = (version)-1,
 #define MU_REPLAY(name, rule) name, name##__PREVIOUS = (name)-1,
-#define MU_BEHAVIOR MU_REPLAY
 #include "proto/schema/rules.def"
 };
 
@@ -29,8 +28,7 @@ static inline uint32_t mu_first_unknown_field(uint32_t level)
 
 /* Feature version 4 has a range of fields only in JobSpec. */
 enum { SCH_SPEC_LEVEL_4_FIELD = 600 };
-/* The lowest supported level. Release 0.1.0 reports no version, and is recognized by it. A state that is not founded
- * yet has level 0. */
+/* The lowest supported level. A state that is not founded yet has level 0. */
 enum { SCH_LEVEL_OF_FIRST_RELEASE = 2 };
 
 #endif

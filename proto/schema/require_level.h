@@ -1,4 +1,4 @@
-/* proto/schema/require_level.h: the refusal of a request that needs a later feature version. Pure. */
+/* proto/schema/require_level.h: the refusal of stored data whose feature version no release had. Pure. */
 #ifndef PROTO_SCHEMA_REQUIRE_LEVEL_H
 #define PROTO_SCHEMA_REQUIRE_LEVEL_H
 
@@ -6,17 +6,6 @@
 
 #include "proto/base/err.h"
 #include "proto/schema/level.h"
-
-#define MU_ADOPT_REMEDY "finish the upgrade; muster adopt says what holds it back"
-
-/* Returns 0 if the cluster's feature version CURRENT is at least NEEDED, and otherwise MU_EINVAL with a
- * message that begins with WHAT. */
-static inline int mu_require_level(uint32_t current, uint32_t needed, const char *what, struct mu_err *err)
-{
-	if (current >= needed)
-		return 0;
-	return mu_fail(err, MU_EINVAL, "%s needs feature version %u; " MU_ADOPT_REMEDY, what, needed);
-}
 
 /* Returns MU_EVERSION for a feature version that no release had, whose rules this program lacks, and otherwise 0.
  * Level 0 passes: it is that of a state before its founding event. */

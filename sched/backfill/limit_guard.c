@@ -34,7 +34,7 @@ static bool has_limit_stop(const struct sch_state *st)
 {
 	const Mu__Config *config = sch__conf(st);
 
-	return config->plan_options && mu_conf_SchedulerParameters_assoc_limit_stop(config);
+	return mu_conf_SchedulerParameters_assoc_limit_stop(config);
 }
 
 static bool has_waited_for_window(const struct sch_state *st, const struct sch_job *job)

@@ -217,7 +217,7 @@ int64_t sch__min_age_usec(const struct sch_state *st)
 {
 	const Mu__Config *config = sch__conf(st);
 
-	return config->plan_options ? mu_conf_SchedulerParameters_bf_min_age_reserve(config) * SCH_USEC : 0;
+	return mu_conf_SchedulerParameters_bf_min_age_reserve(config) * SCH_USEC;
 }
 
 bool sch__is_too_young_to_plan(const struct sch_cycle *c, const struct sch_job *job)

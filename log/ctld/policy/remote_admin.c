@@ -44,8 +44,6 @@ static const char *host_setting(const Mu__Config *config, size_t row, struct mu_
 
 	if (key == MU_KEY_SlurmctldParameters)
 		value = mu_conf_word_given(config, word) ? mu_conf_words[word].name : "";
-	if ((key == MU_KEY_ResvEpilog || key == MU_KEY_ResvProlog) && !mu_conf_is_current(config))
-		value = "";
 	if (key == MU_KEY_JobCompType && *value) /* The two have a meaning only together. */
 		value = mu_arena_printf(arena, "%s JobCompLoc=%s", value, mu_conf_JobCompLoc(config));
 	return *value ? mu_arena_printf(arena, "%s=%s", mu_conf_keys[key].name, value) : "";

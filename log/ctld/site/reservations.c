@@ -71,7 +71,7 @@ static void enqueue(struct ctl *c, enum mu_conf_key id, const struct sch_key *ke
 				      .limit_sec = LIMIT_SEC};
 	struct mu_err err = {0};
 
-	if (!mu_conf_is_current(sch_config(c->st)) || !*argv[0])
+	if (!*argv[0])
 		return;
 	memcpy(reservation, key->bytes, key->len);
 	if (ctl_program_start(c, &program, &err))
