@@ -318,8 +318,6 @@ static void run_part(const struct sch_job *j, Mu__AttemptOrder *o)
 static const char *default_cpu_bind(const struct sch_state *st, const struct sch_job *j, const struct sch_node *n)
 {
 	struct mu_cpu_bind own = mu_node_cpu_bind(n->row->conf);
-	if (!mu_conf_is_current(sch__conf(st)))
-		return NULL;
 	for (uint32_t i = 0; own.name && i < j->run->alloc_count; i++) {
 		const struct sch_node *other = j->run->alloc[i].node;
 		if (other && mu_node_cpu_bind(other->row->conf).number != own.number)

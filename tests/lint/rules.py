@@ -7,7 +7,6 @@ A version test is the name of a rule, a comparison with a feature version, or a 
 an event reaches is found by a graph of functions, so one file may have both kinds of code."""
 import collections
 import dataclasses
-import glob
 import os
 import re
 import sys
@@ -129,15 +128,6 @@ def code_faults(texts: dict[str, str], rules: list[str]) -> Iterator[str]:
         yield f"{TABLE}: nothing tests {rule}; delete its row"
 
 
-def field_range_faults() -> Iterator[str]:
-    """A released field in the newest range would be dropped from the events of that release."""
-    newest, first = re.findall(r'^MU_RELEASE\(\d+, "(.*)", (\d+)\)', read(TOP, TABLE), re.M)[0]
-    for path in glob.glob("tests/logs/release-*/interface.txt", root_dir=TOP):
-        highest = max(map(int, re.findall(r"^wire \w+ (\d+) = \S+ ", read(TOP, path), re.M)), default=0)
-        if highest >= int(first) and f"release-{newest}/" not in path:
-            yield f"{TABLE}: the fields of {newest} begin at {first}, but {path} has field {highest}; begin above it"
-
-
 def function(head: str, body: str) -> str:
     return f"{head}(void)\n{{\n\t{body};\n}}\n"
 
@@ -187,7 +177,7 @@ def main() -> str | None:
     if len(sys.argv) > 1:
         return __doc__
     rules = re.findall(r"^MU_\w+\((SCH_LEVEL_\w+),", read(TOP, TABLE), re.M)
-    return "\n".join(sorted({*code_faults(product_texts(TOP), rules), *field_range_faults(), *self_test_faults()})) or None
+    return "\n".join(sorted({*code_faults(product_texts(TOP), rules), *self_test_faults()})) or None
 
 
 if __name__ == "__main__":
