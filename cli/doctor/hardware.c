@@ -96,11 +96,14 @@ static void check_cgroups(struct doctor *d)
 		if ((v2 && c->v1_only) || !is_needed(d, c))
 			continue;
 		const char *mount = v2 ? find_v2_mount(d, c->name) : find_v1_mount(d, c->name);
-		bool is_optional = c->key == MU_KEY_ConstrainDevices && !mu_cgroup_conf_is_required(d->config, c->key);
+		bool is_optional =
+		    c->key == MU_KEY_ConstrainDevices && !mu_cgroup_conf_is_required(d->config, c->key);
 		if (!mount && is_optional) {
-			report_warning(&d->report, CHECK_CGROUPS,
-				       "the devices controller is not mounted, so jobs can open each other's GPUs");
-			report_fix(&d->report, "mount it and restart slurmd, or set ConstrainDevices=no in cgroup.conf");
+			report_warning(
+			    &d->report, CHECK_CGROUPS,
+			    "the devices controller is not mounted, so jobs can open each other's GPUs");
+			report_fix(&d->report,
+				   "mount it and restart slurmd, or set ConstrainDevices=no in cgroup.conf");
 		} else if (!mount) {
 			report_fault(&d->report, CHECK_CGROUPS,
 				     "the %s controller of cgroup v%d is not available, so jobs cannot start",

@@ -309,8 +309,9 @@ void conf__report_confinement(struct conf *c)
 
 		if (written && mu_conf_flag(config, rows[i].key) && !is_on)
 			conf__note(c, key,
-				   mu_cgroup_conf_is_disabled(config) ? "has no effect with CgroupPlugin=disabled"
-								      : "has no effect unless TaskPlugin has task/cgroup");
+				   mu_cgroup_conf_is_disabled(config)
+				       ? "has no effect with CgroupPlugin=disabled"
+				       : "has no effect unless TaskPlugin has task/cgroup");
 		if (is_on && !(written && has_plugin))
 			conf__differs(c, key,
 				      mu_arena_printf(c->arena,
