@@ -3,13 +3,14 @@ import os
 import re
 
 import host_cgroups
-from harness import USER, Cluster, Skip, Test, check, equal, local, test
+from harness import USER, Cluster, Test, check, equal, local, test
 from plain_hosts import Site
 from test_cgroups import V2, restart_agent
 from test_first_start import HEAD, N1
 from upgrades import install, start_previous
 
 EXAMPLE_PLUGINS = "task/affinity,task/cgroup"  # The example file of 0.6.0 had these, and no cgroup.conf.
+RESTRICTED = "setpriv --bounding-set -sys_admin,-net_admin "  # Neither version of cgroups then lets a process deny devices.
 
 
 def show_gpus(c: Cluster) -> str:
@@ -80,21 +81,21 @@ def test_upgrade_confines_devices(t: Test) -> None:
 @test(sizes="ci full", prolog=False)
 def test_node_that_cannot_confine_devices(t: Test) -> None:
     """It runs jobs unless the file asks for confinement as it would under Slurm."""
-    if V2:
-        raise Skip("this needs cgroup v1")
     site = Site(t)
     head, node = site.host("head"), site.host("n1")
     for host in (head, node):
         host.configure(*HEAD, N1 + " Gres=gpu:1", "GresTypes=gpu", "TaskPlugin=" + EXAMPLE_PLUGINS)
         host.write("/etc/slurm/gres.conf", "Name=gpu File=/dev/full\n")
-    node.run("umount %s/devices" % host_cgroups.ROOT).ok()
     head.run("slurmctld").ok()
-    node.run("slurmd").ok()
+    node.run(RESTRICTED + "slurmd").ok()
     equal(head.run("srun sh -c ': </dev/full && echo opened'").ok().out, "opened\n", "the output of a job")
     check("can open each other's devices" in node.read("/var/log/slurm/slurmd.log"), "the agent does not say so")
-    check(re.search(r"(?m)^warn\w* +cgroups .*each other's GPUs", node.run("muster doctor").out), "muster doctor does not say so")
+    if not V2:
+        devices = host_cgroups.ROOT / "devices"  # The host's subtree is mounted over the hierarchy.
+        report = node.run("unshare --mount sh -c 'umount %s %s && muster doctor'" % (devices, devices)).out
+        check(re.search(r"(?m)^warn\w* +cgroups .*each other's GPUs", report), "muster doctor without the controller: %s", report)
     node.stop("slurmd")
     node.write("/etc/slurm/cgroup.conf", "ConstrainDevices=yes\n")
-    node.run("slurmd").ok()
+    node.run(RESTRICTED + "slurmd").ok()
     ran = head.run("srun echo ran")
     check(ran.code and not ran.out, "a job has run without the confinement that the file requires: %s", ran.out)

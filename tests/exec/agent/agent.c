@@ -15,6 +15,7 @@
 #include "log/net/stream.h"
 #include "proto/base/seed.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/version.h"
 #include "proto/value/states.h"
 #include "proto/schema/wire.pb-c.h"
 #include "tests/exec/check.h"
@@ -345,6 +346,21 @@ static void signals_and_limits(void)
 	CHECK(fakectl_wait_end(ctl, id, WAIT_MSEC, &e) && e.cause == END_TIME_LIMIT, "cause %u", e.cause);
 }
 
+static void old_controllers_end_no_job(void)
+{
+	struct fakectl_end_seen e;
+	struct job_case c = {.script = "#!/bin/sh\n> ready\nsleep 100\n"};
+	uint32_t id = submit(&c);
+	wait_file("ready");
+	fakectl_feature_version(ctl, MU_PREVIOUS_LEVEL - 1);
+	CHECK(fakectl_wait_fault(ctl, "controllers are too old", WAIT_MSEC), "the node takes jobs");
+	CHECK(fakectl_held(ctl, id), "the node has given up its job");
+	fakectl_feature_version(ctl, MU_PREVIOUS_LEVEL);
+	CHECK(fakectl_wait_fault(ctl, NULL, WAIT_MSEC), "the node does not return to service");
+	fakectl_end(ctl, id, END_CANCEL);
+	CHECK(fakectl_wait_end(ctl, id, WAIT_MSEC, &e) && e.cause == END_CANCEL, "cause %u", e.cause);
+}
+
 static void what_is_not_ordered_ends(void)
 {
 	struct fakectl_end_seen e;
@@ -670,6 +686,7 @@ int main(int argc, char **argv)
 	CHECK(fakectl_wait_registered(ctl, 1, WAIT_MSEC), "the agent does not register");
 	run_table();
 	signals_and_limits();
+	old_controllers_end_no_job();
 	steps_inside_an_allocation();
 	rubbish_on_the_socket_harms_nobody();
 	what_is_not_ordered_ends();

@@ -49,7 +49,9 @@ struct fakectl {
 	size_t job_count;
 	struct parked parked[PARKED_MAX];
 	size_t parked_count;
+	uint32_t feature_version;
 	unsigned registrations;
+	char fault[256];
 	uint32_t held[JOBS_MAX];
 	size_t held_count;
 };
@@ -155,7 +157,7 @@ static void answer(struct fakectl *f, struct wire_call *call, const struct auth_
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0}, envelope = {0};
 	struct mu_err err = {0};
 	reply->has_feature_version = true;
-	reply->feature_version = MU_LEVEL;
+	reply->feature_version = f->feature_version;
 	mu_pb_pack(&reply->base, &body);
 	if (auth_seal_reply(&f->keys, who, (struct mu_view){body.data, body.len}, &envelope, &err))
 		printf("fakectl: %s\n", err.text);
@@ -198,6 +200,7 @@ static void poll_asked(struct fakectl *f, struct wire_call *call, const struct a
 static void registered(struct fakectl *f, const Mu__RegisterAsk *ask)
 {
 	f->registrations++;
+	snprintf(f->fault, sizeof f->fault, "%s", ask->node->fault ? ask->node->fault : "");
 	f->held_count = 0;
 	for (size_t i = 0; i < ask->node->n_held && i < JOBS_MAX; i++)
 		f->held[f->held_count++] = ask->node->held[i]->job;
@@ -351,6 +354,7 @@ int fakectl_open(const char *address, const char *key_dir, const char *node, str
 	if (code == 0)
 		code = auth_load_public(path, f->node_public, err);
 	f->pos = 10;
+	f->feature_version = MU_LEVEL;
 	if (code == 0)
 		code = wire_server_open(&address, 1, 1024, (struct mu_view){0}, handle, f, &f->server, err);
 	if (code) {
@@ -427,6 +431,14 @@ void fakectl_limit(struct fakectl *f, uint32_t job, int64_t time_limit_sec)
 	pthread_mutex_unlock(&f->lock);
 }
 
+void fakectl_feature_version(struct fakectl *f, uint32_t version)
+{
+	pthread_mutex_lock(&f->lock);
+	f->feature_version = version;
+	changed(f);
+	pthread_mutex_unlock(&f->lock);
+}
+
 void fakectl_drop(struct fakectl *f, uint32_t job)
 {
 	pthread_mutex_lock(&f->lock);
@@ -474,6 +486,20 @@ bool fakectl_wait_registered(struct fakectl *f, unsigned count, unsigned msec)
 	pthread_mutex_lock(&f->lock);
 	WAIT_UNTIL(f, msec, f->registrations >= count);
 	bool there = f->registrations >= count;
+	pthread_mutex_unlock(&f->lock);
+	return there;
+}
+
+static bool has_fault(const struct fakectl *f, const char *part)
+{
+	return part ? strstr(f->fault, part) != NULL : !f->fault[0];
+}
+
+bool fakectl_wait_fault(struct fakectl *f, const char *part, unsigned msec)
+{
+	pthread_mutex_lock(&f->lock);
+	WAIT_UNTIL(f, msec, has_fault(f, part));
+	bool there = has_fault(f, part);
 	pthread_mutex_unlock(&f->lock);
 	return there;
 }

@@ -31,6 +31,7 @@ void fakectl_run(struct fakectl *f, const struct fakectl_job *job);
 void fakectl_end(struct fakectl *f, uint32_t job, uint32_t cause);
 void fakectl_signal(struct fakectl *f, uint32_t job, uint32_t number, uint32_t flags);
 void fakectl_limit(struct fakectl *f, uint32_t job, int64_t time_limit_sec);
+void fakectl_feature_version(struct fakectl *f, uint32_t version); /* MU_LEVEL at first */
 void fakectl_drop(struct fakectl *f, uint32_t job);  /* no longer ordered */
 void fakectl_refuse(struct fakectl *f, bool refuse); /* answers reports with an error */
 
@@ -44,6 +45,8 @@ struct fakectl_end_seen {
 /* Waits until an end of JOB was reported, at most MSEC. */
 bool fakectl_wait_end(struct fakectl *f, uint32_t job, unsigned msec, struct fakectl_end_seen *ret);
 bool fakectl_wait_registered(struct fakectl *f, unsigned count, unsigned msec);
+/* Waits until the last registration has a fault that contains PART, or has none if PART is NULL. */
+bool fakectl_wait_fault(struct fakectl *f, const char *part, unsigned msec);
 bool fakectl_held(struct fakectl *f, uint32_t job); /* named in the last registration */
 unsigned fakectl_steps_seen(struct fakectl *f, uint32_t job);
 
