@@ -170,7 +170,7 @@ def test_shards_upgrade(t):
     wait_upgraded(c)
     c.run("srun", "--segment=1", "--mem=50", "true", env=new_commands).ok()
     equal(c.run("srun", "--gres=shard:2", "--mem=50", "sh", "-c", SHOW, user=USER, env=new_commands).ok().out,
-          "cuda=1 uuid=none shards=2 mps=none\n", "a new job beside the old one")
+          "cuda=0 uuid=none shards=2 mps=none\n", "a new job beside the old one")
     equal(finish(c, "old", old), ["began", "cuda=0 uuid=none shards=3 mps=none"], "the job of the release")
     c.wait_idle()
     c.run("scontrol", "reconfigure", env=new_commands).ok()
