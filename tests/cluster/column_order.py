@@ -1,13 +1,13 @@
-"""The order of the columns in each output whose columns the program chooses, and the comparison with the releases.
+"""The order of the columns in each output whose columns the program chooses, and the comparison with the previous release.
 
-An output is named by its command line. A release's record is tests/logs/release-VERSION/columns.txt."""
+An output is named by its command line."""
 import itertools
 import pathlib
 import re
 
 import interface
-import release_build
 
+RECORD = interface.RECORD.with_name("columns.txt")
 ENTITIES = ["account", "account withassoc", "account withcoord", "association", "association tree", "association wolimits", "cluster",
             "cluster wolimits", "event", "problem", "qos", "reservation", "resource", "resource withclusters", "transaction", "tres",
             "user", "user withassoc", "user withcoord", "wckey"]
@@ -34,9 +34,6 @@ FIELD_LISTS = [*(command + " --helpformat" for command in ("sacct", "sstat", "ss
                "squeue --helpFormat", "sinfo --helpFormat"]
 # The scene has no rows for the tables of these files in cli/, so their headings are read from the source.
 SOURCES = ["gpus.c", "idle_gpus.c", "interruptions.c", "listpids.c", "strigger.c", "suspects.c"]
-FIRST_RECORD = "0.5.0"  # The newer order counts, so earlier records would promise nothing more.
-# Release 0.6.0 moved Slurm's columns in these outputs by mistake, so the order of the release before it counts.
-WITHDRAWN = {"0.6.0": ("sacct -o ALL", "sacct -P -o ALL", "sacct --helpformat")}
 # What may precede a heading: the title of sreport, the date of --long, or the host and the upper line of qstat -a.
 PREAMBLE = re.compile(r"\A(?:-{80}\n.*?-{80}\n|\w{3} \w{3} [\d :]+\n|\n\S+:\n[^\n]*)", re.S)
 
@@ -67,33 +64,23 @@ def extract(texts):
     return orders
 
 
-def record_path(version):
-    return interface.RECORDS / ("release-" + version) / "columns.txt"
+def write_record(orders):
+    RECORD.write_text("".join("%s = %s\n" % (name, "|".join(headings)) for name, headings in sorted(orders.items())))
 
 
-def write_record(version, orders):
-    record_path(version).write_text("".join("%s = %s\n" % (name, "|".join(headings)) for name, headings in sorted(orders.items())))
-
-
-def read_promises():
-    """Maps each output to its headings, and to the newest release that had it."""
-    promised = {}
-    versions = list(release_build.COMMITS)
-    for version in versions[versions.index(FIRST_RECORD):]:
-        for line in record_path(version).read_text().splitlines():
-            name, _, headings = line.partition(" = ")
-            if name not in WITHDRAWN.get(version, ()):
-                promised[name] = headings.split("|"), version
-    return promised
+def read_record():
+    """Maps each output to its headings in the previous release."""
+    lines = (line.partition(" = ") for line in RECORD.read_text().splitlines())
+    return {name: headings.split("|") for name, _, headings in lines}
 
 
 def broken_promises(promised, orders):
     """A sentence about the first moved column of each output. New columns may follow the promised ones."""
     broken = []
-    for name, (headings, version) in sorted(promised.items()):
+    for name, headings in sorted(promised.items()):
         pairs = zip(headings, itertools.chain(orders.get(name, ()), itertools.repeat("gone")))
         for position, (old, new) in enumerate(pairs, 1):
             if new != old:
-                broken.append("%s: column %d is %s; in %s it was %s" % (name, position, new, version, old))
+                broken.append("%s: column %d is %s; it was %s" % (name, position, new, old))
                 break
     return broken

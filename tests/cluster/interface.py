@@ -1,4 +1,4 @@
-"""The interface of a version, as a map from items to types, and the comparison with the records of the releases.
+"""The interface of a version, as a map from items to types, and the comparison with the record of the previous release.
 
 Everything is parsed from texts: source files, and what the programs print (interface_scene.py). A text is named (KIND, SUBJECT), and
 PARSERS has a function for each kind that yields pairs of an item and its type. An item without a type has the empty one."""
@@ -7,7 +7,9 @@ import json
 import pathlib
 import re
 
-RECORDS = pathlib.Path(__file__).resolve().parents[1] / "logs"
+from release_build import PREVIOUS, TOP
+
+RECORD = TOP / "tests/logs" / ("release-" + PREVIOUS) / "interface.txt"
 PRODUCT_FOLDERS = ("cli", "exec", "log", "proto")
 NO_VALUE, VALUE, OPTIONAL_VALUE = "no value", "value", "optional value"
 ARGUMENTS = {"MU_ARG_NONE": NO_VALUE, "MU_ARG_NEEDED": VALUE, "MU_ARG_MAYBE": OPTIONAL_VALUE, "MU_ARG_IDS": OPTIONAL_VALUE,
@@ -18,6 +20,8 @@ COLUMN_OWNERS = {"JOB": "squeue", "FORECAST": "squeue", "STEP": "squeue-steps", 
                  "SHARE": "sshare", "PRIO": "sprio", "REPORT": "sreport"}
 # The values of other labels are names that a site chooses, or numbers.
 ENUMERATED_LABELS = {"condition", "kind", "state"}
+VARIABLE = r"(?:S(?:LURMD?|BATCH|ALLOC|RUN|QUEUE|INFO|ACCT|CANCEL|PRIO|SHARE|REPORT|BCAST|CONTROL|PANK)|MUSTER|CUDA|NVIDIA|ROCR|ZE|" \
+           r"GPU_DEVICE|PMIX?|PBS|LSB|DRMAA|OMP)_[A-Z0-9_]*[A-Z0-9]"
 
 
 def rows(text, macro):
@@ -46,16 +50,24 @@ def parse_options(_, text):
         selected = eval(mask, {}, bits)
         return [command for command, bit in commands.items() if selected & bit]
     arguments = {}
-    for _, (key, mask, letter, name, argument, kind, *_) in rows(text, "MU_OPTION"):
+    for _, (key, mask, letter, name, argument, kind, _, variables, *_) in rows(text, "MU_OPTION"):
         arguments[key] = ARGUMENTS[argument]
         for command in owners(mask) if kind != "MU_KIND_REFUSED" else ():
             if name not in ("", "NULL"):
                 yield "flag %s --%s" % (command, name), arguments[key]
             if letter != "0":
                 yield "flag %s -%s" % (command, letter.strip("'")), arguments[key]
+            for variable in variables.split():  # A star stands for the command's prefix.
+                yield "variable " + variable.lstrip("+").replace("*", "SLURM_" if command == "srun" else command.upper() + "_"), ""
     for _, (key, mask, name) in rows(text, "MU_OPTION_ALIAS"):
         for command in owners(mask):
             yield "flag %s --%s" % (command, name), arguments[key]
+
+
+def parse_variables(_, text):
+    """Environment variables that the programs read or set: those that begin a string, and the rows of env.def."""
+    for name in re.findall(r'(?:"|^EXE_ENV\(\w+, )(%s)[",=]' % VARIABLE, text, re.M):
+        yield "variable " + name, ""
 
 
 def parse_commands(_, text):
@@ -94,6 +106,11 @@ def flags_in(command, synopsis):
             yield "flag %s %s" % (command, flag), OPTIONAL_VALUE
         else:
             yield "flag %s %s" % (command, flag), VALUE if needed else NO_VALUE
+
+
+def parse_accepted(line, synopsis):
+    """LINE is a command line of muster that has given its output with the flags of SYNOPSIS."""
+    return flags_in(" ".join(line.split()[:2]), synopsis)
 
 
 def parse_help(command, text):
@@ -156,10 +173,10 @@ def parse_account_settings(_, text):
 def parse_keys(_, text):
     macros = dict(re.findall(r'^#define (\w+) "(.*)"', text, re.M))
     for _, (key, kind, _, _, words, _, _, use, note, *_) in rows(text, "MU_CONF_KEY"):
-        was_ignored = use.startswith("SINCE")  # A wrong value of such a key causes only a warning.
-        acts = was_ignored or use in ("USED", "HOST", "ALIAS") or (use == "CGROUP" and not note)
+        is_extra = use == "EXTRA"  # A wrong value of such a key causes only a warning.
+        acts = is_extra or use in ("USED", "HOST", "ALIAS") or (use == "CGROUP" and not note)
         yield "key " + key, kind.lower() if acts else IGNORED
-        if kind == "TEXT" or words == "-*" or was_ignored:
+        if kind == "TEXT" or words == "-*" or is_extra:
             yield "key %s value %s" % (key, ANY), ""
         for word in macros.get(words, words).split() if use != "ALIAS" else ():
             yield "key %s value %s" % (key, word.lstrip("-").partition(">")[0].lower().replace("*", "UNKNOWN")), ""
@@ -170,27 +187,9 @@ def parse_keys(_, text):
         yield "key SchedulerParameters option " + word.lower(), ""
 
 
-def parse_line_key_rows(_, text):
+def parse_line_keys(_, text):
     for macro, (word, *_) in rows(text, r"MU_(?:NODE|PARTITION)_\w+"):
         yield "key %s option %s" % ("NodeName" if macro.startswith("MU_NODE") else "PartitionName", word.lower()), ""
-
-
-def parse_line_keys(_, text):
-    """Up to 0.3.0, these keys were tables in C."""
-    for table, line in (("node_words", "NodeName"), ("part_words", "PartitionName")):
-        for body in re.findall(r"%s\[\] = \{(.*?)\n\};" % table, text, re.S):
-            yield from (("key %s option %s" % (line, word.lower()), "") for word in re.findall(r'\{"(\w+)",', body))
-
-
-def parse_proto(_, text):
-    text = re.sub(r"//.*", "", text)
-    for message, body in re.findall(r"message (\w+) *\{((?:[^{}]|\{[^{}]*\})*)\}", text):
-        for repeated, kind, name, number in re.findall(r"(repeated +)?([\w.]+) +(\w+) *= *(\d+)", body):
-            yield "wire %s %s" % (message, number), "%s%s %s" % ("repeated " if repeated else "", kind, name)
-        for numbers in re.findall(r"reserved ([\d, ]+);", body):
-            yield from (("wire %s %s" % (message, number), "reserved") for number in re.findall(r"\d+", numbers))
-    for enum, body in re.findall(r"enum (\w+) *\{([^{}]*)\}", text):
-        yield from (("wire %s %s" % (enum, number), name) for name, number in re.findall(r"(\w+) *= *(\d+)", body))
 
 
 def parse_metrics(_, text):
@@ -258,20 +257,20 @@ def parse_openapi(_, text):
 PARSERS = {
     "options": parse_options, "main.c": parse_commands, "muster.c": parse_verbs, "option-parsers": parse_option_parsers,
     "columns.def": parse_columns, "job_fields.def": parse_job_fields, "limits.def": parse_limits, "confkeys.def": parse_keys,
-    "schedparams.def": parse_keys, "conf_node.c": parse_line_keys, "workload.c": parse_metric_families, "proto": parse_proto,
-    "line_keys.def": parse_line_key_rows, "help": parse_help, "usage": parse_usage, "metrics": parse_metrics, "openapi": parse_openapi,
-    "json": parse_json, "account_settings.def": parse_account_settings, "muster.man": parse_synopses,
-    # Below its top, a dump of protobuf messages has the fields that happen to be set. The wire items have their names and types.
+    "schedparams.def": parse_keys, "workload.c": parse_metric_families, "variables": parse_variables,
+    "line_keys.def": parse_line_keys, "help": parse_help, "usage": parse_usage, "metrics": parse_metrics, "openapi": parse_openapi,
+    "json": parse_json, "account_settings.def": parse_account_settings, "muster.man": parse_synopses, "accepted": parse_accepted,
+    # Below its top, a dump of protobuf messages has the fields that happen to be set.
     "dump": functools.partial(parse_json, depth=1),
 }
 
 
 def read_sources(top):
-    """The texts of the source tree TOP. Files are found by name, because they have moved between releases."""
+    """The texts of the source tree TOP. Files are found by name, so that they can move."""
     paths = sorted(path for folder in PRODUCT_FOLDERS for path in pathlib.Path(top, folder).rglob("*.*")
-                   if path.suffix in (".c", ".h", ".def", ".proto", ".man"))
+                   if path.suffix in (".c", ".h", ".def", ".man"))
     texts = {(path.name, str(path.relative_to(top))): path.read_text() for path in paths if path.name in PARSERS}
-    texts.update({("proto", str(path.relative_to(top))): path.read_text() for path in paths if path.suffix == ".proto"})
+    texts["variables", ""] = "".join(path.read_text() for path in paths if path.suffix != ".man")
     texts["options", ""] = "".join(path.read_text() for path in paths if path.name in ("options.h", "options.def", "option_aliases.def"))
     texts["option-parsers", ""] = "".join(line for path in paths if path.suffix == ".c" for line in path.read_text().splitlines(True)
                                           if "_argument," in line or "MUSTER_" in line)
@@ -292,18 +291,15 @@ def extract(texts):
     return {item: kinds - {"null"} or kinds for item, kinds in found.items()}
 
 
-def write_record(version, items):
+def write_record(items):
     lines = [item + (" = " + " | ".join(sorted(kinds)) if kinds != {""} else "") for item, kinds in sorted(items.items())]
-    pathlib.Path(RECORDS, "release-" + version, "interface.txt").write_text("\n".join(lines) + "\n")
+    RECORD.write_text("\n".join(lines) + "\n")
 
 
-def read_records():
-    """Maps the released versions, oldest first, to their items."""
-    records = {}
-    for path in RECORDS.glob("release-*/interface.txt"):
-        lines = (line.partition(" = ") for line in path.read_text().splitlines())
-        records[path.parent.name[len("release-"):]] = {item: set(kinds.split(" | ")) for item, _, kinds in lines}
-    return dict(sorted(records.items(), key=lambda pair: [int(part) for part in pair[0].split(".")]))
+def read_record():
+    """Maps each item that the previous release documented to its types."""
+    lines = (line.partition(" = ") for line in RECORD.read_text().splitlines())
+    return {item: set(kinds.split(" | ")) for item, _, kinds in lines}
 
 
 def satisfies(kinds, promised):
@@ -312,32 +308,14 @@ def satisfies(kinds, promised):
     return promised - {"null", IGNORED} <= kinds
 
 
-def is_within(item, parents):
-    """Whether ITEM is a member or an element, at any depth, of one of the JSON values PARENTS."""
-    return any(item[:separator.start()] in parents for separator in re.finditer(r"[.\[]", item))
-
-
-def promises(records):
-    """Maps each item to its types and to the last release that had it.
-
-    No version can give an item two types, so the newer release wins, and the members of the older type go with it."""
-    promised = {}
-    for version, items in records.items():
-        retyped = {item for item in items.keys() & promised.keys()
-                   if items[item] != {"null"} and not satisfies(items[item], promised[item][0])}
-        promised = {item: promise for item, promise in promised.items() if not is_within(item, retyped)}
-        promised.update({item: (kinds, version) for item, kinds in items.items() if kinds != {"null"} or item not in promised})
-    return promised
-
-
 def broken_promises(promised, items):
-    """A sentence for each item of PROMISED that ITEMS lacks or has with another type."""
-    broken = []
-    for item, (kinds, version) in sorted(promised.items()):
+    """Maps each item of PROMISED that ITEMS lacks or has with another type to what has happened to it."""
+    broken = {}
+    for item, kinds in sorted(promised.items()):
         if item.rpartition(" ")[0] + " " + ANY in items:
             continue
         if item not in items:
-            broken.append("%s: is gone; %s had it" % (item, version))
+            broken[item] = "is gone"
         elif not satisfies(items[item], kinds):
-            broken.append("%s: is %s; in %s it was %s" % (item, " | ".join(sorted(items[item])), version, " | ".join(sorted(kinds))))
+            broken[item] = "is %s, and was %s" % (" | ".join(sorted(items[item])), " | ".join(sorted(kinds)))
     return broken

@@ -1,9 +1,10 @@
-"""python3 tests/cluster/interface_record.py VERSION...: writes tests/logs/release-VERSION/interface.txt and columns.txt.
+"""python3 tests/cluster/interface_record.py: writes the previous release's interface.txt and columns.txt in tests/logs.
 
-Run it as root, with the tree built in build/. It builds the release, and reads its sources and its running programs.
-A record that exists is kept."""
+Run it as root, with the tree built in build/. It builds the release, and reads its sources, its running programs and its
+user documentation."""
 import functools
 import os
+import pathlib
 import sys
 import tempfile
 import time
@@ -12,6 +13,7 @@ import types
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))  # The tests import packages of tests/.
 import column_order  # noqa: E402
 import interface  # noqa: E402
+import interface_docs  # noqa: E402
 import release_build  # noqa: E402
 from harness import Cluster  # noqa: E402
 from interface_scene import Scene  # noqa: E402
@@ -42,15 +44,15 @@ def common(first, *others):
 
 
 def main():
-    if not sys.argv[1:] or not set(sys.argv[1:]) <= set(release_build.COMMITS):
+    if sys.argv[1:]:
         sys.exit(__doc__)
-    for version in sys.argv[1:]:
-        build = release_build.build(version, [] if version == release_build.FIRST else ["cli/web/muster-web"])
-        items, orders = zip(*(observe(build) for _ in range(SCENES)))
-        if version not in interface.read_records():
-            interface.write_record(version, common(*items))
-        if not column_order.record_path(version).exists():
-            column_order.write_record(version, common(*orders))
+    if interface.RECORD.exists():
+        sys.exit("%s exists, and must not be recorded again" % interface.RECORD)
+    top = pathlib.Path(release_build.build()).parent
+    build = release_build.build(interface_docs.generated_pages(top))
+    items, orders = zip(*(observe(build) for _ in range(SCENES)))
+    interface.write_record(interface_docs.documented(common(*items), interface_docs.read_pages(top, pathlib.Path(build))))
+    column_order.write_record(common(*orders))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""A cluster with work of every kind, and what its programs print. It runs on the programs of each release."""
+"""A cluster with work of every kind, and what its programs print. It also runs on the programs of the previous release."""
 import os
 import re
 import sys
@@ -21,9 +21,13 @@ JSON_QUERIES = [
                                     "suspects", "interruptions", "wait {done}", "undo {drain} --plan", "replay backup",
                                     "audit replay backup", "whatif backup --from @2", "doctor --nodes", "undo --last --plan")),
 ]
-# These print protobuf messages with --json, and a format of their own with --json=2.
-DUMP_QUERIES = ["muster why {waiting}", "muster why {limited}", "muster why {done}", "muster events --from @1", "muster audit acts",
-                "muster diff --from @2", "muster config get", "muster log dump 1-20"]
+# These also take --json=2.
+VERSIONED_QUERIES = ["muster why {waiting}", "muster why {limited}", "muster why {done}", "muster events --from @1", "muster audit acts",
+                     "muster diff --from @2"]
+# These print protobuf messages.
+DUMP_QUERIES = ["muster config get", "muster log dump 1-20"]
+# Flags that the synopses leave out because they have no effect: the command line that tries each, and the flag as a synopsis has it.
+UNLISTED_FLAGS = {"muster adopt --apply": "--apply", **{query + " --json=2": "--json[=2]" for query in VERSIONED_QUERIES}}
 ROUTES = ["whoami", "why/{waiting}", "cluster", "controllers", "queue", "ended", "timeline", "plan", "job/{running}", "run/{running}",
           "script/{running}", "nodes", "node/n1", "entry", "usage", "audit", "quotas", "interruptions", "suspects"]
 
@@ -36,33 +40,16 @@ class Scene:
         self.c = c = t.cluster(label, controllers=1, nodes=2, cpus=4, nvml=1, start=False,
                                settings={**release_data.SETTINGS, "MusterMetrics": self.metrics, "AuthAltTypes": "auth/jwt",
                                          "MusterHeartbeat": "2"})
-        self.build = build or c.c["build"]
-        for name in local.daemons(c.c):
-            local.describe(c.c, name)["build"] = self.build
-        local.prepare(c.c)
-        local.link_programs(self.build, c.dir)
-        self.start()
+        self.build = c.c["build"] = build or c.c["build"]
+        local.up(c.c)
         self.add_work()
-        self.client = None
-        if local.find_program(self.build, "muster-web"):
-            c.c["build"] = self.build  # Until now, it was the current one, for its fake NVML.
-            self.client = rest.Client(rest.serve(c), rest.token_of(c))
-
-    def start(self):
-        c = self.c
-        c.start("c1")
-        c.leader(60)
-        local.enrol(c.c)
-        for name in c.c["nodes"]:
-            c.start(name)
-        c.wait_idle()
+        self.client = rest.Client(rest.serve(c), rest.token_of(c))
 
     def add_work(self):
         c = self.c
         self.names = names = {"done": release_data.make_history(c)[0], "limited": max(release_data.submit_pending(c))}
-        # Releases before 0.4.0 refuse this.
         c.run("sacctmgr", "-i", "modify", "account", "physics", "set", "QuotaTRES=gres/gpu=1", "BorrowTRES=gres/gpu=1",
-              "LendTRES=gres/gpu=1")
+              "LendTRES=gres/gpu=1").ok()
         c.run("scontrol", "update", "nodename=n2", "state=drain", "reason=service").ok()
         names["drain"] = re.findall(r"@\d+", c.run("muster", "audit", "acts").ok().out)[-1]
         cards(c, "n1", lambda text: text + "use card=0 pid=1 mem=512 util=50\n")
@@ -81,13 +68,16 @@ class Scene:
         commands["sackd"] = ["muster", "sackd"]
         commands["local-cluster"] = [sys.executable, "-B", os.path.join(top, "deploy/local-cluster")]
         for name in ("musterd", "muster-agent", "muster-history", "muster-web"):
-            if local.find_program(self.build, name):
-                commands[name] = [local.find_program(self.build, name)]
+            commands[name] = [local.find_program(self.build, name)]
         texts = {}
         for name, words in commands.items():
             done = c.run(*words, "--help")
             if done.code == 0 and name in done.out.partition("\n")[0]:
                 texts["help", name] = done.out
+        for line, synopsis in UNLISTED_FLAGS.items():
+            done = c.run(*line.format(**self.names).split())
+            if done.out and not done.err:
+                texts["accepted", line] = synopsis
         for name in local.WRAPPERS:
             texts["usage", name] = c.run(name, "--help").out
         return texts
@@ -98,15 +88,14 @@ class Scene:
             command, *words = query.format(**self.names).split()
             words = [*words, option] if command == "muster" else [option, *words]
             return self.c.run(command, *words).out
-        texts = {("json", query + " --json"): ask(query, "--json") for query in JSON_QUERIES}
+        texts = {("json", query + " --json"): ask(query, "--json") for query in JSON_QUERIES + VERSIONED_QUERIES}
         texts.update({("dump", query + " --json"): ask(query, "--json") for query in DUMP_QUERIES})
-        texts.update({("json", query + " --json=2"): ask(query, "--json=2") for query in DUMP_QUERIES[:-2]})
+        texts.update({("json", query + " --json=2"): ask(query, "--json=2") for query in VERSIONED_QUERIES})
         texts["metrics", ""] = get(self.metrics, "/metrics")[1]
-        if self.client:
-            texts["openapi", ""] = self.client.get("/openapi.json").text
-            for route in ROUTES:
-                reply = self.client.get(rest.MUSTER + route.format(**self.names))
-                texts["json", "GET " + rest.MUSTER + route] = reply.text if reply.status == 200 else ""
+        texts["openapi", ""] = self.client.get("/openapi.json").text
+        for route in ROUTES:
+            reply = self.client.get(rest.MUSTER + route.format(**self.names))
+            texts["json", "GET " + rest.MUSTER + route] = reply.text if reply.status == 200 else ""
         return texts
 
     def end(self):

@@ -1,12 +1,17 @@
-"""Everything that a release offered is still there, with its type and place. Needs only the records, not the releases' programs."""
+"""What the previous release documented is still there, with its type and place, or the changelog has its upgrade step.
+
+Needs only the record, not the release's programs."""
+import fnmatch
+import pathlib
 import re
 
 import column_order
 import interface
-import release_build
+from driver.settings import read_table
 from harness import TOP, Failed, check, equal, test, wait_until
 from interface_scene import Scene
 
+BREAKS = "tests/interface-breaks"
 # The text, a pattern in it and its replacement, and the start of the report that must follow.
 PLANTED = [
     ("main.c", r'\{"sprio", cli_sprio, NULL\},', "", "command sprio: is gone"),
@@ -28,6 +33,8 @@ PLANTED = [
     ("confkeys.def", r" sched/builtin", "", "key SchedulerType value sched/builtin: is gone"),
     ("confkeys.def", r"MU_CONF_WORD\(SchedulerParameters, bf_window,.*", "", "key SchedulerParameters option bf_window: is gone"),
     ("line_keys.def", r"MU_NODE_KEY\(Procs,.*", "", "key NodeName option procs: is gone"),
+    ("variables", r"SLURM_JOB_GPUS", "SLURM_GPUS_OF_JOB", "variable SLURM_JOB_GPUS: is gone"),
+    ("options", r"\*ACCTG_FREQ", "", "variable SBATCH_ACCTG_FREQ: is gone"),
     ("metrics", r"muster_term\b", "muster_raft_term", "metric muster_term: is gone"),
     ("metrics", r"TYPE muster_jobs gauge", "TYPE muster_jobs counter", "metric muster_jobs: is counter"),
     ("metrics", r"muster_jobs\{state=", "muster_jobs{status=", "metric muster_jobs label state: is gone"),
@@ -36,8 +43,6 @@ PLANTED = [
     ("openapi", r'"superuser"', '"root"', "schema GET /muster/v1/whoami: $.superuser: is gone"),
     ("json GET /muster/v1/queue", r'"pending": ?(\d+)', r'"pending": "\1"', "json GET /muster/v1/queue: $.pending: is string"),
     ("json muster why {waiting} --json=2", r'"obstacles"', '"causes"', "json muster why {waiting} --json=2: $.obstacles: is gone"),
-    ("proto proto/schema/wire.proto", r"optional bool plan_only = 3;", "", "wire ReconfigureAsk 3: is gone"),
-    ("proto proto/schema/conf.proto", r"uint32 weight = 12", "string weight = 12", "wire NodeConf 12: is string weight"),
 ]
 # The same for the order of columns. None: the change is allowed.
 PLANTED_COLUMNS = [
@@ -51,8 +56,18 @@ PLANTED_COLUMNS = [
 ]
 
 
-def check_columns(t, scene):
-    promised = column_order.read_promises()
+def read_breaks():
+    """The patterns of the items that were removed or changed on purpose."""
+    return [pattern for patterns, _ in read_table(BREAKS) for pattern in patterns.split(", ")]
+
+
+def is_listed(item, patterns):
+    return any(fnmatch.fnmatchcase(item, pattern) for pattern in patterns)
+
+
+def check_columns(t, scene, breaks):
+    promised = {name: [heading for position, heading in enumerate(headings, 1) if not is_listed("column %s: %d" % (name, position), breaks)]
+                for name, headings in column_order.read_record().items()}
     texts = {**column_order.read_sources(TOP), **column_order.read_outputs(scene)}
     equal([name for name in column_order.TABLES + column_order.FIELD_LISTS if name not in texts], [], "commands without output")
     equal(column_order.broken_promises(promised, column_order.extract(texts)), [], "moved columns (a new one must come last)")
@@ -70,48 +85,45 @@ def check_planted_changes(promised, texts):
         item = report.rpartition(": is ")[0]
         check(item in promised, "no record has %s", item)
         broken = interface.broken_promises({item: promised[item]}, interface.extract({**texts, **changed}))
-        if not (broken and broken[0].startswith(report)):
+        if not ("%s: %s" % (item, broken.get(item))).startswith(report):
             missed.append("replacing %r in %s gives %s instead of %r" % (pattern, where, broken, report))
     equal(missed, [], "planted changes that were not reported")
     digest = ("json", "muster digest --json")
     added = {("confkeys.def", "new"): 'MU_CONF_WORD(PrologFlags, New, FLAG, 0, "")', digest: texts[digest].replace("{", '{"new": 1,', 1)}
-    equal(interface.broken_promises(promised, interface.extract({**texts, **added})), [], "reports about additions")
+    equal(interface.broken_promises(promised, interface.extract({**texts, **added})), {}, "reports about additions")
 
 
 @test(build="plain", seconds=300, prolog=False)
 def test_interface(t):
-    records = interface.read_records()
-    equal(list(records), list(release_build.COMMITS), "the releases that have a record")
-    promised = interface.promises(records)
+    record, breaks = interface.read_record(), read_breaks()
     scene = Scene(t)
     texts = {**interface.read_sources(TOP), **scene.read_help(TOP)}
-    broken = []
+    broken = {}
+
+    def unlisted():
+        return ["%s: %s" % (item, change) for item, change in broken.items() if not is_listed(item, breaks)]
 
     def is_complete():
         """Some values appear only after a node's heartbeat."""
+        nonlocal broken
         texts.update(scene.read_answers())
-        broken[:] = interface.broken_promises(promised, interface.extract(texts))
-        return not broken
+        broken = interface.broken_promises(record, interface.extract(texts))
+        return not unlisted()
+
     try:
-        wait_until("the interface of the releases", 30, is_complete, 4)
+        wait_until("the interface of the previous release", 30, is_complete, 4)
     except Failed:
-        check(not broken, "%d items of released interfaces have changed:\n%s", len(broken), "\n".join(broken))
+        check(not unlisted(), "restore these items, or list them in %s:\n%s", BREAKS, "\n".join(unlisted()))
         raise
-    t.say("%d items of %d releases", len(promised), len(records))
-    check_planted_changes(promised, texts)
-    check_columns(t, scene)
+    t.say("%d items, of which %d have changed on purpose", len(record), len(broken))
+    check_planted_changes({item: kinds for item, kinds in record.items() if item not in broken}, texts)
+    check_columns(t, scene, breaks)
+    equal([pattern for pattern in breaks if not pattern.startswith("column ") and not fnmatch.filter(broken, pattern)], [],
+          "rows of %s whose items have not changed" % BREAKS)
     scene.end()
 
 
 @test(prolog=False)
-def test_interface_conflicts(t):
-    """Only a change of type is a conflict. What a later release merely dropped is still promised."""
-    def record(text):
-        return interface.extract({("json", "q"): text})
-    promised = interface.promises({"1": record('{"load": {"set": true}, "dropped": 1, "note": "x"}'),
-                                   "2": record('{"load": 1, "note": null}')})
-    equal(interface.broken_promises(promised, record('{"load": 2, "dropped": 0, "note": ""}')), [], "the newer type")
-    equal(interface.broken_promises(promised, record('{"load": {"set": true}, "note": 1}')),
-          ["json q: $.dropped: is gone; 1 had it", "json q: $.load: is object; in 2 it was number",
-           "json q: $.note: is number; in 1 it was string"],
-          "the older type")
+def test_interface_breaks_are_in_the_changelog(t):
+    newest = pathlib.Path(TOP, "deploy/docs/release-changes.md").read_text().split("\n## ")[1]
+    equal([words for _, words in read_table(BREAKS) if words not in newest], [], "breaks that the changelog's newest section lacks")
