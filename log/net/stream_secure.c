@@ -37,7 +37,7 @@ static struct mu_hash derive_key(const char *label, const uint8_t job_key[STREAM
 	return key;
 }
 
-/* The job key also makes the proofs of clear-text links, so the handshake gets a key of its own. */
+/* The job key has other uses, so the handshake gets a key of its own. */
 static struct mu_hash link_key(const uint8_t job_key[STREAM_KEY])
 {
 	return derive_key("muster-step-link-1", job_key);

@@ -94,7 +94,7 @@ static int ask(struct followed *f, uint64_t from, struct mu_arena *arena, Mu__Re
 	log.has_from = log.has_max_bytes = 1;
 	log.from = from;
 	log.has_supported_level = true;
-	log.supported_level = MU_LEVEL; /* Controllers of 0.7.0 read it. */
+	log.supported_level = MU_LEVEL;
 	log.max_bytes = PAGE_BYTES;
 	mu_request_pack(&request, &body);
 	if (f->local)
