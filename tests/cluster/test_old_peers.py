@@ -73,8 +73,9 @@ def test_release_of_a_request(t: Test) -> None:
                                   ("squeue 0.6.0", level - 1, refusal("this host")),
                                   (None, 0, refusal("this host", "of feature version 0"))):
         sender = b"".join(wire.field(number, value) for number, value in ((CLIENT, client), (RELEASE, release)) if value is not None)
-        reply = wire.request(c.socket("c1"), sender + wire.field(wire.ASK_PING, b""))
-        equal((wire.one(reply, 2, b"").decode(), wire.ASK_PING in reply), (text, not text), "the reply to %r of release %s" % (client, release))
+        reply = wire.request(c.socket("c1"), sender + wire.field(wire.ASK_DIGEST, b""))
+        seen = (wire.one(reply, 2, b"").decode(), wire.ASK_DIGEST in reply)
+        equal(seen, (text, not text), "the reply to %r of release %s" % (client, release))
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
@@ -95,6 +96,7 @@ def test_refusal_ends_no_job(t: Test) -> None:
     upgrade_controller(c, new)
     for words in (("squeue",), ("sbatch", "--wrap", "true"), ("srun", "true"), ("scancel", "1"), ("sacct",)):
         c.run(*words, user=USER, env=old).refused(refusal("this host"))
+    check("is UP" in c.run("scontrol", "ping", user=USER, env=old).ok().out, "the old scontrol ping misses the controller")
     wait_until("the reasons", 30, lambda: reasons(c) == dict.fromkeys(("n1", "n2"), refusal("the node")))
     c.wait_logged("n1", refusal("this host"))
     c.run("scontrol", "update", "nodename=n1", "state=resume").refused("is invalid")

@@ -115,10 +115,11 @@ def test_unprotected_requests_are_refused(t):
     """The oldest releases send such requests, and are told to upgrade instead."""
     c = munge_cluster(t, nodes=1)
     address = ("127.0.0.1", local.describe(c.c, "c1")["port"])
-    ping = wire.field(wire.ASK_PING, b"")
+    request = wire.field(wire.ASK_DIGEST, b"")
     unbound = "A request over the network must be bound to its credential"
-    equal(ask_in_clear(c, address, ping), "A request over the network must be encrypted", "the reply to clear text")
-    equal(ask_unbound(c, address, ping), unbound, "the reply to an unbound request")
-    equal(ask_unbound(c, c.socket("c1"), ping, False), unbound, "the reply to one that is passed to the Unix socket")
+    equal(ask_in_clear(c, address, request), "A request over the network must be encrypted", "the reply to clear text")
+    equal(ask_unbound(c, address, request), unbound, "the reply to an unbound request")
+    equal(ask_unbound(c, c.socket("c1"), request, False), unbound, "the reply to one that is passed to the Unix socket")
     for ask, version in ((ask_in_clear, "0.1.0"), (ask_unbound, "0.3.0")):
-        equal(ask(c, address, wire.field(CLIENT, "scontrol " + version) + ping), refusal("this host", version), "the reply to " + version)
+        text = ask(c, address, wire.field(CLIENT, "muster " + version) + request)
+        equal(text, refusal("this host", version), "the reply to " + version)

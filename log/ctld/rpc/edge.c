@@ -337,6 +337,9 @@ static bool refuse_old_release(struct ctl *c, struct ctl_req *req)
 {
 	if (!req->request || !ctl_peer_release_refusal(req->request, "this host", &req->arena))
 		return false;
+	/* scontrol ping prints no refusal, and would call a working controller DOWN. */
+	if (is_user(req) && req->request->ask_case == MU__REQUEST__ASK_PING)
+		return false;
 	if (req->who.is_node && !c->follow) {
 		ctl_post(c, refuse_agent_on_core, req);
 		return true;
