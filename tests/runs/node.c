@@ -216,6 +216,7 @@ static void do_work(struct world *w, struct part *part, enum run_action action)
 		report_end(w, part);
 	} else if (action == RUN_DO_REMOVE) {
 		part->record.ended = NEW(w, Mu__AttemptEnded, mu__attempt_ended__init);
+		SET(part->record.ended, released, true);
 	}
 }
 
