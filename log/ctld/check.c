@@ -119,8 +119,9 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 			(int)strcspn(valued, ","), valued),
 		    &err);
 	if (mu_conf_SlurmctldParameters_hold_feature_version(config))
-		on_finding(k, MU_CONF_WARNING,
-			   "SlurmctldParameters=hold_feature_version: an upgrade does not finish while this is set");
+		on_finding(
+		    k, MU_CONF_WARNING,
+		    "SlurmctldParameters=hold_feature_version: an upgrade does not finish while this is set");
 	int no_user = ctl_slurm_user(config, &uid, &err);
 	add_error(k, no_user, &err);
 	if (!no_user && filter_script_check(config, k->path, uid, &err))

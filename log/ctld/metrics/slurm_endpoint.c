@@ -110,8 +110,7 @@ static void take_connection(void *arg, int fd)
 
 static const char *setting(const struct ctl *c, enum mu_conf_key key)
 {
-	const char *value =
-	    sch_founded(c->st) ? mu_conf_extra(sch_config(c->st), key) : NULL;
+	const char *value = sch_founded(c->st) ? mu_conf_extra(sch_config(c->st), key) : NULL;
 
 	return value ? value : "";
 }
