@@ -157,7 +157,7 @@ def test_absent_fields_in_the_log(t):
     c = stored_cluster(t, special_case("absent-fields"), nodes=2)
     c.start("c1")
     wait_upgraded(c)
-    equal(len(c.run("sacct", "-Xna", "-S", "2023-01-01").ok().out.splitlines()), 41, "the number of stored jobs")
+    equal(len(c.run("squeue", "-h", "-t", "all").ok().out.splitlines()), 42, "the number of stored jobs")
     for node in c.c["nodes"]:
         start_agent(c, node)
     check_readers(c, "the upgrade")

@@ -38,10 +38,10 @@ PLANTED = [
     ("metrics", r"muster_term\b", "muster_raft_term", "metric muster_term: is gone"),
     ("metrics", r"TYPE muster_jobs gauge", "TYPE muster_jobs counter", "metric muster_jobs: is counter"),
     ("metrics", r"muster_jobs\{state=", "muster_jobs{status=", "metric muster_jobs label state: is gone"),
-    ("openapi", r'"/muster/v1/usage"', '"/muster/v2/usage"', "route GET /muster/v1/usage: is gone"),
+    ("openapi", r'"/muster/v1/quotas"', '"/muster/v2/quotas"', "route GET /muster/v1/quotas: is gone"),
     ("openapi", r'"delete"', '"put"', "route DELETE /slurm/v0.0.41/job/{job_id}: is gone"),
-    ("openapi", r'"superuser"', '"root"', "schema GET /muster/v1/whoami: $.superuser: is gone"),
-    ("json GET /muster/v1/queue", r'"pending": ?(\d+)', r'"pending": "\1"', "json GET /muster/v1/queue: $.pending: is string"),
+    ("openapi", r'"user"', '"login"', "schema GET /muster/v1/whoami: $.user: is gone"),
+    ("json GET /muster/v1/queue", r'"running": ?(\d+)', r'"running": "\1"', "json GET /muster/v1/queue: $.running: is string"),
     ("json muster why {waiting} --json=2", r'"obstacles"', '"causes"', "json muster why {waiting} --json=2: $.obstacles: is gone"),
 ]
 # The same for the order of columns. None: the change is allowed.

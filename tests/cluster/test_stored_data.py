@@ -90,8 +90,8 @@ def test_release_fixture_0_7(t: Test) -> None:
     c, expected = start_fixture(t, "0.7.0")
     warnings = c.run("musterd", "-t", "-n", "c1").ok().err
     for option in expected["cluster"]["settings"]["SlurmctldParameters"].split(","):
-        check("unknown option " + option in warnings, "no warning about %s: %s", option, warnings)
-    equal(c.run("sinfo", "-h", "-R", "-N", "-o", "%N|%E").ok().out.splitlines(),
+        check(option + ": accepted, but without effect" in warnings, "no warning about %s: %s", option, warnings)
+    equal(c.run("sinfo", "-h", "-R", "-S", "N", "-o", "%N|%E").ok().out.splitlines(),
           ["n1|GPU 1 drained: ECC", "n2|gpu 0 (GPU-00000000): Xid 79"], "the drains")
 
     def new_replicas() -> list[dict]:
