@@ -18,12 +18,12 @@
     - muster__installed_controllers | intersect(ansible_play_hosts) | map('extract', hostvars, 'muster__package_plan')
       | selectattr('changed') | list | length > 0
   block:
+    # Every installed controller asks. With run_once, a reinstalled first controller would skip the check for all.
     - name: Read the active configuration
       ansible.builtin.command: scontrol show config
       register: muster__active_config
       changed_when: false
       when: "'hold_feature_version' in muster_slurmctld_parameters | join(',') | lower"
-      run_once: true
 
     # The configuration is written after the packages, and by then the feature version would have risen.
     - name: Check that the hold is already active
@@ -32,7 +32,6 @@
         fail_msg: hold_feature_version is not active yet; run the role with it once before you raise muster_version.
         quiet: true
       when: muster__active_config is not skipped
-      run_once: true
 
     - name: Prepare the place for the backups
       ansible.builtin.import_tasks: backup_dir.yml
