@@ -63,11 +63,13 @@ static int fetch_status(struct cli *c, Mu__Adoption **ret, struct mu_err *err)
 	int code = cli_ask_done(c, &request, &reply, err);
 
 	if (code == MU_EPERM)
-		return mu_wrap(err, "only root and SlurmUser can run muster adopt");
+		mu_wrap(err, "only root and SlurmUser can run muster adopt");
 	if (code)
 		return code;
-	if (!reply->adoption)
-		return mu_fail(err, MU_EPROTO, "the controller's reply has no feature version");
+	if (!reply->adoption) {
+		mu_fail(err, MU_EPROTO, "the controller's reply has no feature version");
+		return MU_EPROTO;
+	}
 	if (reply->adoption->new_feature_version < MU_LEVEL)
 		note_earlier_leader(reply->adoption);
 	*ret = reply->adoption;

@@ -143,7 +143,7 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 			" Reserved=%" PRIu64 " Remote=%s",
 			name, s->oneline ? " " : "\n    ", total, used, available, kept,
 			i < local ? "no" : "yes");
-		if (i >= local)
+		if (record)
 			print_last_report(s, record);
 		fputc('\n', s->cli->out);
 	}
