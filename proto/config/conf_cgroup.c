@@ -87,7 +87,8 @@ bool mu_cgroup_conf_is_on(const Mu__Config *config, enum mu_conf_key key)
 
 bool mu_cgroup_conf_is_required(const Mu__Config *config, enum mu_conf_key key)
 {
-	return mu_cgroup_conf_is_on(config, key) && is_on_by_task_plugin(config, key);
+	return mu_cgroup_conf_is_on(config, key) &&
+	       (mu_conf_stored(config, key) || !mu_conf_is_given(config, MU_KEY_TaskPlugin));
 }
 
 const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, enum mu_conf_key key)

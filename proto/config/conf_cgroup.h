@@ -28,8 +28,8 @@ bool mu_cgroup_conf_is_disabled(const Mu__Config *config);
  * CgroupPlugin=disabled. For the others, a file that names its TaskPlugin needs task/cgroup and a written yes, as in Slurm. */
 bool mu_cgroup_conf_is_on(const Mu__Config *config, enum mu_conf_key key);
 
-/* Whether KEY acts, and a node that cannot enforce it must run no jobs. That is not so where devices are confined
- * although the file's TaskPlugin, under Slurm's rule, leaves them open. */
+/* Whether KEY acts, and a node that cannot enforce it must run no jobs. That is not so for devices in a file that
+ * names its TaskPlugin and does not write ConstrainDevices. */
 bool mu_cgroup_conf_is_required(const Mu__Config *config, enum mu_conf_key key);
 
 /* Checks VALUE if KEY is a numeric memory key. 0 or MU_EINVAL. */

@@ -80,7 +80,7 @@ def test_upgrade_confines_devices(t: Test) -> None:
 
 @test(sizes="ci full", prolog=False)
 def test_node_that_cannot_confine_devices(t: Test) -> None:
-    """It runs jobs unless the file asks for confinement as it would under Slurm."""
+    """It runs jobs unless the file asks for confinement."""
     site = Site(t)
     head, node = site.host("head"), site.host("n1")
     for host in (head, node):

@@ -36,7 +36,8 @@ Mu__DeviceRule **agent_device_rules(const struct exe_device *device, size_t coun
 void agent_order_sampling(Mu__StepOrder *o, const char *list);
 Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt *t, uint32_t step,
 			       struct mu_arena *arena);
-/* Whether ConstrainDevices acts, as it was when T began: the numbers of its GPUs depend on its cgroup. */
+/* Whether ConstrainDevices acts, as T's record has it: the numbers of its GPUs depend on its cgroup. A record that does not
+ * say gets this agent's setting. */
 bool agent_confines_devices(const struct agent *a, const struct agent_attempt *t);
 /* The groups' limits for these resources, in ARENA. */
 int agent_limits(struct agent *a, const struct agent_attempt *t, uint64_t memory_mib, const char *cpu_list,
