@@ -16,8 +16,8 @@ enum { ROUND_MSEC = 1000 };
 
 /* The term in which this leader waits for old data to be raised, or 0. */
 static uint64_t delayed_term;
-/* When this leader's first entry was committed. */
-static int64_t elected_msec;
+/* The last election, obstacle or proposal. A history server may have changed controllers then, and is awaited anew. */
+static int64_t unsettled_msec;
 
 /* ---- what the members offer ---- */
 
@@ -116,7 +116,7 @@ static struct survey survey_cluster(struct ctl *c, struct mu_arena *arena)
 	struct survey s = {.arena = arena};
 
 	s.obstacle = (char **)mu_arena_alloc(arena, (2 * count + 1) * sizeof(char *));
-	if (ctl_mono_msec() - elected_msec < CTL_HISTORY_SERVER_MSEC)
+	if (ctl_mono_msec() - unsettled_msec < CTL_HISTORY_SERVER_MSEC)
 		s.awaited = "history servers";
 	for (size_t i = 0; i < count; i++) {
 		survey_controller(c, &members[i], &s);
@@ -259,7 +259,7 @@ static void raise_old_data(struct ctl *c)
 
 bool ctl_upgrade_delays_leader(struct ctl *c)
 {
-	elected_msec = ctl_mono_msec();
+	unsettled_msec = ctl_mono_msec();
 	delayed_term = has_old_data(c) ? c->term : 0;
 	return delayed_term != 0;
 }
@@ -278,8 +278,11 @@ static void raise_if_supported(struct ctl *c)
 				 sch_level(c->st));
 	else
 		ctl_health_clear(MU_HEALTH_UPGRADE_UNFINISHED);
+	if (s.obstacle_count)
+		unsettled_msec = ctl_mono_msec();
 	if (s.obstacle_count || s.awaited || c->suspect || c->in_flight >= CTL_IN_FLIGHT)
 		return;
+	unsettled_msec = ctl_mono_msec();
 	propose_rise(c, MU_LEVEL, NULL);
 	ctl_propose_flush(c, true);
 }

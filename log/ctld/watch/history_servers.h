@@ -8,8 +8,8 @@
 
 #include "proto/schema/wire.pb-c.h"
 
-/* A history server asks at least once a second, so a controller hears each within this time. */
-enum { CTL_HISTORY_SERVER_MSEC = 3000 };
+/* A history server that keeps up asks once a second, and turns to another controller a second after an error. */
+enum { CTL_HISTORY_SERVER_MSEC = 5000 };
 
 /* Call it for each request for log entries. Only history servers give their feature version in it. */
 void ctl_history_servers_note(const Mu__LogAsk *ask);
