@@ -1,14 +1,17 @@
 """The leader raises the feature version by itself. What holds it back, and what happens if the leader dies meanwhile."""
 import json
 import os
+import signal
 import subprocess
 
 import inject
 import release_data
 import storage
+import stored_clusters
 from harness import TOP, USER, check, equal, local, test, wait_until
 from load import Load
 from test_clusters import Follower
+from test_join import Site
 from test_upgrade import level_of, own_level, wait_upgraded
 from upgrades import previous_build, start_previous, upgrade
 
@@ -71,7 +74,8 @@ def test_feature_version_obstacles(t):
     wait_until("the end of the hold", 60, lambda: "holds" not in c.run("muster", "adopt", "--plan").err)
     wait_held_back(c, "a history server of an earlier release")
     with open(c.home + "/adopt.err", "w") as err:
-        waiting = subprocess.Popen([c.dir + "/bin/muster", "adopt"], env=local.environment(c.c), stdout=subprocess.PIPE, stderr=err, text=True)
+        waiting = subprocess.Popen([c.dir + "/bin/muster", "adopt"], env=local.environment(c.c),
+                                   stdout=subprocess.PIPE, stderr=err, text=True)
     c.wait_text("adopt.err", "Waiting: a history server")
     server.stop()
     check("has feature version %d" % own_level() in waiting.communicate(timeout=120)[0], "muster adopt did not wait for the rise")
@@ -154,3 +158,28 @@ def test_feature_version_hold_on_old_data(t):
     local.write(c.dir + "/muster.conf", conf)
     restart(c, "c1", new)
     wait_upgraded(c)
+
+
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+def test_feature_version_of_unadopted_cluster(t):
+    """Three controllers of the previous release serve older data, and are upgraded in turn."""
+    old = previous_build()
+    c = Site(t, ["SlurmctldHost=c1"], name=stored_clusters.NAME)
+    local.link_programs(old, c.dir)
+    stored_clusters.unpack(stored_clusters.special_case("loopback-address"), c.path("c1", ""))
+    c.start("c1")
+    token = wait_until("a token", 60, lambda: c.run("muster", "controller", "token", host="c1").out.strip())
+    c.join("c2", token).ok()
+    c.join("c3", c.token()).ok()
+    c.wait_all_up()
+    equal(level_of(c, "c1"), 2, "the feature version before the upgrade")
+
+    local.link_programs(c.c["build"], c.dir)
+    jobs = ["1"]
+    for host in ("c2", "c3", "c1"):
+        c.kill(host, signal.SIGTERM)
+        c.start(host)
+        wait_until(host + " after its upgrade", 60, lambda: c.run("scontrol", "ping", host=host).code == 0)
+        jobs.append(c.run("sbatch", "--parsable", "-H", "--wrap", "true", host=host).ok().out.strip())
+    wait_until("the new feature version", 60, lambda: {level_of(c, host) for host in ("c1", "c2", "c3")} == {own_level()})
+    equal(c.run("squeue", "-h", "-S", "i", "-o", "%i", host="c3").ok().out.split(), jobs, "the jobs")
