@@ -253,10 +253,8 @@ bool sch_is_operator(const struct sch_state *st, const Mu__Author *author);
 
 /* ---- orders ---- */
 /* What should exist on NODE, in ARENA: attempts in job order, digest filled. MU_ENOENT for an unknown node.
- */
+ * A wide job's order is folded (AttemptOrder.alloc_repeat) except on its first node. */
 int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *arena, Mu__OrderSet **ret);
-/* The same, but a wide job's order is folded (AttemptOrder.alloc_repeat) except on its first node. */
-int sch_orders_folded(const struct sch_state *st, const char *node, struct mu_arena *arena, Mu__OrderSet **ret);
 /* Nodes whose orders the change list touches are found by the job rows in it: this appends the names of the
  * nodes job ID concerns (borrowed until the next evolve). */
 size_t sch_job_nodes(const struct sch_state *st, uint32_t id, const char **names, size_t cap);

@@ -41,7 +41,7 @@ enum stream_kind {
 	STREAM_TEXT = 12,	 /* a line for srun's stderr ("slurmstepd: error: ...") */
 	STREAM_WINSIZE = 13,	 /* u16 rows, u16 columns */
 	STREAM_PING = 14,
-	/* shepherd -> srun, on a channel of enum stream_notice. An older srun skips this number, but no unknown one. */
+	/* shepherd -> srun, on a channel of enum stream_notice. It shares its number with the ping. */
 	STREAM_NOTICE = STREAM_PING,
 	STREAM_HELLO = 15,   /* agent -> client over TCP, first: see stream_secure.h */
 	/* 16 is reserved. */

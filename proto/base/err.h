@@ -32,7 +32,6 @@ enum mu_cause {
 	MU_CAUSE_CLUSTER_KEY,	  /* the cluster key is missing, invalid or another cluster's */
 	MU_CAUSE_ARRAY_SYNTAX,	  /* the text is not a list of indexes and ranges */
 	MU_CAUSE_KEY_TAKEN,	  /* the name of a stateless node belongs to an agent with another key */
-	MU_CAUSE_NOT_ADOPTED,	  /* the event needs a later feature version */
 	MU_CAUSE_OUTDATED_BASIS,  /* the state changed after the leader had added an outcome; it tries again */
 };
 

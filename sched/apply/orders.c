@@ -367,14 +367,14 @@ static void allocation_part(const struct sch_state *st, const struct sch_job *j,
 }
 
 static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node *n, const struct sch_hold *h,
-			       bool may_fold, struct mu_arena *arena)
+			       struct mu_arena *arena)
 {
 	struct sch_job *j = h->job;
 	bool current = h->attempt == j->attempt && (sch__lives(j) || j->state == JOB_COMPLETING);
 	const struct sch_alloc *a = sch__alloc_on(j, h->attempt, n);
 	current = current && !h->leaving && !(a && sch__is_left(j, a));
 	bool is_first = a == j->run->alloc;
-	bool folded = current && may_fold && !is_first && j->run->alloc_count > SCH_WIDE_JOB_NODES;
+	bool folded = current && !is_first && j->run->alloc_count > SCH_WIDE_JOB_NODES;
 	Mu__AttemptOrder *o = mu_arena_alloc(arena, sizeof(*o));
 	if (folded)
 		*o = *wide_part(st, j, n);
@@ -527,8 +527,7 @@ static bool may_register_early(const struct sch_node *n)
 	return n->row->base_state == NODE_IDLE && !(n->row->flags & (MU_NODE_OFF | NODE_FLAG_REBOOT_ISSUED));
 }
 
-static int order_set(const struct sch_state *st, const char *node, bool may_fold, struct mu_arena *arena,
-		     Mu__OrderSet **ret)
+int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *arena, Mu__OrderSet **ret)
 {
 	const struct sch_node *n = sch__node(st, node);
 	if (!n)
@@ -544,7 +543,7 @@ static int order_set(const struct sch_state *st, const char *node, bool may_fold
 	for (uint32_t i = 0; i < n->hold_count; i++) {
 		const struct sch_hold *h = &n->hold[i];
 		if (h->attempt != h->job->attempt || !sch__lives(h->job) || !sch__errand_hides(st, h->job))
-			set->attempt[set->n_attempt++] = order(st, n, h, may_fold, arena);
+			set->attempt[set->n_attempt++] = order(st, n, h, arena);
 	}
 	sch__errand_orders(st, n, errand_order, arena, set);
 	sch__fence_orders(st, n, arena, set);
@@ -564,16 +563,6 @@ static int order_set(const struct sch_state *st, const char *node, bool may_fold
 	SCH_SET(set, pos, st->cluster->entries);
 	*ret = set;
 	return 0;
-}
-
-int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *arena, Mu__OrderSet **ret)
-{
-	return order_set(st, node, false, arena, ret);
-}
-
-int sch_orders_folded(const struct sch_state *st, const char *node, struct mu_arena *arena, Mu__OrderSet **ret)
-{
-	return order_set(st, node, true, arena, ret);
 }
 
 bool sch_wide_job_hash(const struct sch_state *st, uint32_t id, struct mu_hash *ret)

@@ -8,8 +8,7 @@
  * wording is fixed. */
 static inline int sch__fail_for_level(int code, uint32_t needed, const char *what, struct mu_err *err)
 {
-	return mu_fail_cause(err, code, MU_CAUSE_NOT_ADOPTED,
-			     "%s needs feature version %u; upgrade all controllers", what, needed);
+	return mu_fail(err, code, "%s needs feature version %u; upgrade all controllers", what, needed);
 }
 
 static inline int sch__require_level(const struct sch_state *st, uint32_t needed, const char *what,

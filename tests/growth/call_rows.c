@@ -48,7 +48,7 @@ static void make_orders(struct site *s, uint32_t first_node, uint32_t count)
 		Mu__OrderSet *set = NULL;
 
 		site_begin(s);
-		if (sch_orders_folded(s->log.st, name, &arena, &set) || !set->n_attempt)
+		if (sch_orders(s->log.st, name, &arena, &set) || !set->n_attempt)
 			site_fail("%s has no orders", name);
 		site_end(s);
 		mu_arena_reset(&arena);

@@ -313,7 +313,7 @@ static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 
 	if (atomic_load(&c->removed) || ctl_sends_agents_away()) {
 		poll_answer(c, p, NULL, MU_ENOTREADY);
-	} else if (sch_orders_folded(c->st, p->node, &arena, &set)) {
+	} else if (sch_orders(c->st, p->node, &arena, &set)) {
 		poll_answer(c, p, NULL, MU_ENODENAME);
 	} else if (!must_ask_again(c, p) && prepare_set(c, p, set, &arena)) {
 		poll_answer(c, p, set, 0);
@@ -348,7 +348,7 @@ static void answer_register(struct ctl *c, struct ctl_req *req, const char *node
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__OrderSet *set = NULL;
 
-	if (sch_orders_folded(c->st, node, &arena, &set)) {
+	if (sch_orders(c->st, node, &arena, &set)) {
 		ctl_req_fail(c, req, MU_ENODENAME, NULL);
 	} else {
 		if (identity == CTL_IDENTITY_REPLACED) {

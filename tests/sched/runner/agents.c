@@ -319,7 +319,7 @@ static bool follow_orders(struct story *s, struct agent *agent)
 
 	agent->stale = false;
 	agent->next_end_usec = NEVER;
-	if (sch_orders_folded(s->h.st, agent->name, &arena, &orders))
+	if (sch_orders(s->h.st, agent->name, &arena, &orders))
 		return true; /* The node has left the configuration. */
 	/* The orders borrow from the state, so every report is built before the first is applied. */
 	Mu__Event **reports =
