@@ -11,8 +11,7 @@
 #include "proto/config/conf.h"
 
 #define PAM_DIR "/etc/pam.d/"
-#define SESSION_LINE \
-	"session required pam_slurm_adopt.so action_adopt_failure=deny action_generic_failure=deny"
+#define SESSION_LINE "session required pam_slurm_adopt.so"
 #define BLANKS " \t\r"
 
 enum { FILE_BYTES_MAX = 1 << 20, INCLUDES_MAX = 64, SYSTEMD_LIMIT_MSEC = 5000 };

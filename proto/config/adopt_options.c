@@ -10,8 +10,8 @@ struct mu_adopt_options mu_adopt_options_default(void)
 {
 	return (struct mu_adopt_options){.no_jobs = MU_ADOPT_DENY,
 					 .unknown = MU_ADOPT_NEWEST,
-					 .adopt_failure = MU_ADOPT_ALLOW,
-					 .generic_failure = MU_ADOPT_IGNORE,
+					 .adopt_failure = MU_ADOPT_DENY,
+					 .generic_failure = MU_ADOPT_DENY,
 					 .join_container = true,
 					 .log_level = SYSLOG_INFO,
 					 .service = "sshd",

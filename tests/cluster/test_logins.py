@@ -186,7 +186,7 @@ def test_ssh_several_jobs_and_options(t):
 
     for options, admitted in (("action_no_jobs=ignore", True), ("ACTION_NO_JOBS=Ignore log_level=debug5 unheard=1", True),
                               ("action_no_jobs=ignor", False), ("service=login", True), ("service=*", False),
-                              ("nodename=n9", True), ("nodename=n9 action_generic_failure=deny", False),
+                              ("nodename=n9", False), ("nodename=n9 action_generic_failure=ignore", True),
                               ("nodename=n9 action_generic_failure=", False), ("nodename=n1\r", False)):
         sshd.configure(options)
         equal(sshd.run("true", user=OTHER_USER).code == 0, admitted, "a login without a job with " + options)
@@ -231,9 +231,9 @@ def test_ssh_adopt_failure(t):
     sshd = Sshd(t, c)
     job = start_job(c)
     target.rmdir()
-    sshd.run("true").ok()
-    sshd.configure("action_adopt_failure=deny")
     sshd.run("true").refused(DENIED + "your login could not be added")
+    sshd.configure("action_adopt_failure=allow")
+    sshd.run("true").ok()
     c.run("scancel", job).ok()
     c.wait_idle()
 
@@ -268,12 +268,11 @@ def test_doctor_logins(t):
     units = pathlib.Path(t.dir, "units")
     units.mkdir()
     mount_over(t, units, "/etc/systemd/system")
-    both = line + "\n@include common-session\n" + line.replace("account", "session")
-    strict = both + " action_adopt_failure=deny"
+    strict = line + "\n@include common-session\n" + line.replace("account", "session")
     expect(strict, "warning: user@.service is not masked")
     (units / "user@.service").symlink_to("/dev/null")
     expect(strict, "ok:")
-    for lax in (both, strict.replace("session required", "session optional")):
+    for lax in (strict + " action_adopt_failure=allow", strict.replace("session required", "session optional")):
         expect(lax, "admits a login that cannot join its job")
     expect(line + "\nsession [default=1 success=ignore] pam_listfile.so\n@include common-session\n", "ok:")
     expect(line + " action_unknown=oldest debug nodename=n9",
