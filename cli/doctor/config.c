@@ -140,6 +140,11 @@ void doctor_check_config(struct doctor *d)
 			   "correct the file; scontrol reconfigure refuses it, and so does a new cluster");
 		return;
 	}
+	if (conf_files_check_protections(d->conf_path, &err)) {
+		report_fault(&d->report, CHECK_CONFIG, "%s", err.text);
+		report_fix(&d->report, "correct the file; a controller does not start with it");
+		return;
+	}
 	report_ok(&d->report, CHECK_CONFIG, "%s is valid: cluster %s%s", d->conf_path, config->cluster_name,
 		  notes ? "; musterd -t prints notes on some of its keys" : "");
 }

@@ -16,13 +16,14 @@ struct listing {
 static void print_finding(void *arg, enum mu_conf_finding kind, const char *text)
 {
 	struct listing *listing = arg;
+	bool is_error = kind == MU_CONF_ERROR || kind == MU_CONF_UNPROTECTED;
 
-	if (kind != MU_CONF_DIFFERENCE && kind != MU_CONF_ERROR)
+	if (kind != MU_CONF_DIFFERENCE && !is_error)
 		return;
 	if (!listing->has_heading)
 		printf("Settings: users will notice these differences from Slurm\n");
 	listing->has_heading = true;
-	printf("          %s%s\n", kind == MU_CONF_ERROR ? "error: " : "",
+	printf("          %s%s\n", is_error ? "error: " : "",
 	       mu_mask_string(mu_arena_strdup(listing->arena, text)));
 }
 
@@ -46,6 +47,7 @@ const Mu__Config *import_print_differences(const char *path, struct mu_arena *ar
 	}
 	const Mu__Config *config = mu_conf_check(path, text, read_beside, print_finding, &listing, arena);
 
-	unread_files_report(path, print_finding, &listing);
+	if (config)
+		unread_files_report(path, config, print_finding, &listing);
 	return config;
 }

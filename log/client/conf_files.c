@@ -12,6 +12,7 @@
 
 #include "log/client/job_container.h"
 #include "log/client/plugstack.h"
+#include "log/client/unread_files.h"
 #include "log/os/files.h"
 #include "proto/base/hash.h"
 #include "proto/base/map.h"
@@ -19,6 +20,7 @@
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/keys.h"
+#include "proto/config/sandbox.h"
 #include "proto/config/submit_plugins.h"
 
 enum {
@@ -409,13 +411,38 @@ static int check_job_container(struct reading *r, const Mu__Config *config, stru
 
 	if (rc)
 		return rc;
-	const char *ignored = job_container_ignored_keys(text, r->set.arena);
-
-	if (*ignored && r->note)
-		r->note(r->note_arg,
-			mu_arena_printf(r->set.arena, "%s: these keys are not supported and are ignored:%s",
-					path, ignored));
 	return job_container_check(text, NULL, err) ? mu_wrap(err, "%s", path) : 0;
+}
+
+struct protection_check {
+	struct reading reading; /* first, because the reader gets the same argument */
+	const char *first_finding;
+};
+
+static void on_finding(void *arg, enum mu_conf_finding kind, const char *text)
+{
+	struct protection_check *k = arg;
+
+	if (kind == MU_CONF_UNPROTECTED && !k->first_finding)
+		k->first_finding = mu_arena_strdup(k->reading.set.arena, text);
+}
+
+int conf_files_check_protections(const char *path, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct protection_check k = {.reading = {.path = path, .set = new_set(&arena)}};
+	const char *text = NULL;
+	int rc = read_parsed_file(&k.reading, path, CONF_FILES_MAIN, &text, err);
+
+	if (rc)
+		return rc;
+	const Mu__Config *config = mu_conf_check(path, text, on_parser_read, on_finding, &k, &arena);
+
+	/* A sandbox runs no job, and has the settings of the cluster that it copies. */
+	if (!config || mu_conf_is_sandbox(config))
+		return 0;
+	unread_files_report(path, config, on_finding, &k);
+	return k.first_finding ? mu_fail(err, MU_EINVAL, "%s", k.first_finding) : 0;
 }
 
 int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,
@@ -424,8 +451,10 @@ int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_ar
 	struct reading r = {.path = path, .note = note, .note_arg = arg, .set = new_set(arena)};
 	Mu__ReconfigureAsk request = MU__RECONFIGURE_ASK__INIT;
 	Mu__Config *config = NULL;
-	int rc = parse(&r, &config, err);
+	int rc = conf_files_check_protections(path, err);
 
+	if (!rc)
+		rc = parse(&r, &config, err);
 	if (rc)
 		return rc;
 	request.config = mu_conf_fold(config, arena);

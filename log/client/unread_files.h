@@ -4,7 +4,7 @@
 
 #include "proto/config/conf.h"
 
-/* Calls REPORT with ARG for each of them in the directory of CONF_PATH. */
-void unread_files_report(const char *conf_path, mu_conf_report report, void *arg);
+/* Calls REPORT with ARG for each of them in the directory of CONF_PATH, whose content is CONFIG. */
+void unread_files_report(const char *conf_path, const Mu__Config *config, mu_conf_report report, void *arg);
 
 #endif

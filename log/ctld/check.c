@@ -37,6 +37,8 @@ struct check {
 
 static void on_finding(void *arg, enum mu_conf_finding kind, const char *text)
 {
+	if (kind == MU_CONF_UNPROTECTED)
+		kind = MU_CONF_ERROR;
 	struct check *k = arg;
 	struct mu_buf *out = &k->found[kind];
 
@@ -157,16 +159,6 @@ static void check_nodes(struct check *k, const Mu__Config *config)
 		on_finding(
 		    k, MU_CONF_WARNING,
 		    "JobContainerType: an agent starts only with a job_container.conf that sets BasePath");
-	if (!job_container_is_used(config) || read_beside(k, JOB_CONTAINER_FILE, &k->arena, &text, &err))
-		return;
-	const char *ignored = job_container_ignored_keys(text, &k->arena);
-
-	if (*ignored)
-		on_finding(k, MU_CONF_WARNING,
-			   mu_arena_printf(&k->arena,
-					   JOB_CONTAINER_FILE
-					   ": these keys are not supported and are ignored:%s",
-					   ignored));
 }
 
 static void on_bad_plugin_line(void *arg, const char *message)
@@ -182,15 +174,8 @@ static void check_plugins(struct check *k, const Mu__Config *config)
 				  .arg = k};
 	struct mu_err err = {0};
 
-	if (!mu_conf_MusterSpank(config)) {
-		if (*mu_conf_PlugStackConfig(config) || access(stack.path, F_OK) == 0)
-			on_finding(k, MU_CONF_DIFFERENCE,
-				   mu_arena_printf(
-				       &k->arena,
-				       "%s: SPANK plugins are not loaded; set MusterSpank=yes to load them",
-				       stack.path));
+	if (!mu_conf_MusterSpank(config))
 		return;
-	}
 	stack.admin = mu_conf_SlurmUser(config);
 	stack.on_bad_line = on_bad_plugin_line;
 	add_error(k, plugstack_read(&stack, &err), &err);
@@ -224,7 +209,7 @@ static void print_findings(struct check *k)
 	    {MU_CONF_ERROR, "", ""},
 	};
 
-	for (size_t i = 0; i < KINDS; i++) {
+	for (size_t i = 0; i < sizeof sections / sizeof *sections; i++) {
 		struct mu_buf *found = &k->found[sections[i].kind];
 
 		if (found->len)
@@ -244,10 +229,10 @@ int ctl_check_config(const char *path)
 
 	add_error(&k, rc, &err);
 	if (config) {
+		unread_files_report(path, config, on_finding, &k);
 		check_nodes(&k, config);
 		check_controllers(&k, config);
 		check_plugins(&k, config);
-		unread_files_report(path, on_finding, &k);
 	}
 	print_findings(&k);
 	if (config && !k.errors)

@@ -50,6 +50,7 @@ int mu_conf_parse_argument(const char *name, const char *text, mu_conf_reader re
 
 enum mu_conf_finding {
 	MU_CONF_ERROR,	    /* the daemons refuse the configuration */
+	MU_CONF_UNPROTECTED, /* a protection that Muster lacks: no controller starts with the file, or activates it */
 	MU_CONF_DIFFERENCE, /* users will notice that it does not act as under Slurm */
 	MU_CONF_WARNING,    /* a slip that was corrected, or an obsolete key */
 	MU_CONF_IGNORED	    /* a KEY or KEY=WORD that has no effect and that users will not miss */

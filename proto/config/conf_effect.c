@@ -17,11 +17,14 @@
 
 static const struct ignored_row {
 	const char *keys, *words;
-	const char *effect; /* NULL if the setting only tunes Slurm */
+	enum mu_conf_finding kind;
+	const char *text; /* NULL if the setting only tunes Slurm */
 } ignored_rows[] = {
-#define MU_IGNORED_CHANGES(keys, words, effect) {keys, words, effect},
-#define MU_IGNORED_TUNES(keys, words) {keys, words, NULL},
+#define MU_IGNORED_PROTECTS(keys, words, remedy) {keys, words, MU_CONF_UNPROTECTED, remedy},
+#define MU_IGNORED_CHANGES(keys, words, effect) {keys, words, MU_CONF_DIFFERENCE, effect},
+#define MU_IGNORED_TUNES(keys, words) {keys, words, MU_CONF_IGNORED, NULL},
 #include "proto/config/ignored.def"
+#undef MU_IGNORED_PROTECTS
 #undef MU_IGNORED_CHANGES
 #undef MU_IGNORED_TUNES
 };
@@ -64,8 +67,8 @@ static void report_ignored_word(struct conf *c, const char *key, const char *wor
 
 	if (!row)
 		conf__note(c, setting, NOT_CLASSIFIED);
-	else if (row->effect)
-		conf__differs(c, setting, row->effect);
+	else if (row->text)
+		conf__tell(c, row->kind, setting, row->text);
 	else
 		conf__ignored(c, setting);
 }
@@ -74,9 +77,9 @@ bool conf__report_difference(struct conf *c, const char *key, const char *value)
 {
 	const struct ignored_row *row = find_ignored(key, value);
 
-	if (!row || !row->effect || selects_nothing(value))
+	if (!row || !row->text || selects_nothing(value))
 		return false;
-	conf__differs(c, mu_arena_printf(c->arena, "%s=%.80s", key, value), row->effect);
+	conf__tell(c, row->kind, mu_arena_printf(c->arena, "%s=%.80s", key, value), row->text);
 	return true;
 }
 
@@ -156,11 +159,6 @@ static void report_words(struct conf *c, enum mu_conf_key key)
 		if (selects_nothing(text) ||
 		    (key == MU_KEY_JobSubmitPlugins && mu_submit_plugins_active(text)))
 			continue;
-		/* A misspelled restriction would leave tokens open. */
-		if (word < 0 && key == MU_KEY_AuthAltParameters)
-			problem =
-			    mu_arena_printf(c->arena, "ignoring the unknown option %.*s; see muster.conf(5)",
-					    (int)strcspn(text, "="), text);
 		if (problem)
 			conf__note(c, mu_conf_keys[key].name, problem);
 		else if (word < 0)
@@ -240,6 +238,20 @@ static void report_stored_text(struct conf *c)
 		report_ignored_word(c, "AccountingStoreFlags", "no_stdio");
 }
 
+/* With this deleted option, the previous release confined cores and memory whatever TaskPlugin said. */
+static void report_lost_confinement(struct conf *c)
+{
+	static const enum mu_conf_key keys[] = {MU_KEY_ConstrainCores, MU_KEY_ConstrainRAMSpace};
+
+	if (!conf__list_has(mu_conf_SlurmdParameters(c->config), "compat_confinement"))
+		return;
+	for (size_t i = 0; i < ROWS(keys); i++)
+		if (mu_conf_flag(c->config, keys[i]) && !mu_cgroup_conf_is_on(c->config, keys[i]))
+			conf__tell(c, MU_CONF_UNPROTECTED, "SlurmdParameters=compat_confinement",
+				   "this option no longer confines jobs; add task/cgroup to TaskPlugin, and "
+				   "write ConstrainCores=yes and ConstrainRAMSpace=yes in cgroup.conf");
+}
+
 void conf__report_effects(struct conf *c)
 {
 	const Mu__Config *config = c->config;
@@ -249,24 +261,25 @@ void conf__report_effects(struct conf *c)
 			report_words(c, mu_conf_words[i].key);
 	report_words(c, MU_KEY_JobSubmitPlugins);
 	report_jobcomp(c);
+	report_lost_confinement(c);
 	report_single_threads(c);
 	report_stored_text(c);
 	if (!mu_conf_gathers_energy(config))
 		conf__report_ignored(c, "AcctGatherEnergyType", mu_conf_AcctGatherEnergyType(config), "");
-	const char *interconnect = mu_conf_SwitchType(config);
-	if (!selects_nothing(interconnect) && strcasecmp(interconnect, "switch/nvidia_imex") != 0)
-		conf__differs(c, mu_arena_printf(c->arena, "SwitchType=%s", interconnect),
-			      "the interconnect is not set up for jobs");
+	if (!mu_list_has(mu_conf_SwitchType(config), "switch/nvidia_imex"))
+		conf__report_ignored(c, "SwitchType", mu_conf_SwitchType(config), "");
+	if (!mu_list_has(mu_conf_JobContainerType(config), "job_container/tmpfs"))
+		conf__report_ignored(c, "JobContainerType", mu_conf_JobContainerType(config), "");
+	if (conf__list_has(mu_conf_CommunicationParameters(config), "disable_http") &&
+	    mu_conf_extra(config, MU_KEY_MetricsType))
+		conf__tell(c, MU_CONF_UNPROTECTED, "CommunicationParameters=disable_http",
+			   "MetricsType makes Muster serve HTTP all the same; remove one of the two");
 	const char *ports = mu_conf_SrunPortRange(config);
 	unsigned first, last;
 	if (*ports && strcmp(ports, mu_conf_SrunPortRange(NULL)) != 0 &&
 	    !mu_port_range_parse(ports, &first, &last))
 		conf__differs(c, mu_arena_printf(c->arena, "SrunPortRange=%.40s", ports),
 			      "has no effect; write FIRST-LAST, from 1024 to 65535");
-	if (strcmp(mu_conf_JobContainerType(config), "namespace/linux") == 0)
-		conf__differs(
-		    c, "NamespaceType=namespace/linux",
-		    "has no effect, so jobs share /tmp; use namespace/tmpfs with job_container.conf");
 	if (config->prolog_slurmctld || config->epilog_slurmctld)
 		conf__differs(c, config->prolog_slurmctld ? "PrologSlurmctld" : "EpilogSlurmctld",
 			      "PrologSlurmctld and EpilogSlurmctld run on compute nodes; install them there");

@@ -7,7 +7,7 @@
 /* Reports that KEY=VALUE is ignored: as a difference if users would notice, else with REASON, which may be empty. */
 void conf__report_ignored(struct conf *c, const char *key, const char *value, const char *reason);
 
-/* Reports the ignored KEY=VALUE only if users would notice, and returns whether they would. */
+/* Reports the ignored KEY=VALUE only if users would notice or it is a protection, and returns whether it did. */
 bool conf__report_difference(struct conf *c, const char *key, const char *value);
 
 /* Reports each word without effect in the lists that are otherwise used, and what differs in nodes and partitions.

@@ -103,6 +103,8 @@ int conf__fail(struct conf *c, int code, const char *format, ...) __attribute__(
 void conf__note(struct conf *c, const char *key, const char *note);
 /* The same for something that users will notice. */
 void conf__differs(struct conf *c, const char *setting, const char *effect);
+/* The same for a finding of any KIND. */
+void conf__tell(struct conf *c, enum mu_conf_finding kind, const char *key, const char *note);
 /* Adds SETTING to the list of what has no effect. */
 void conf__ignored(struct conf *c, const char *setting);
 /* Returns RC, except that a check reports the error and gets 0, to go on with. */

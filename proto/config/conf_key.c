@@ -70,7 +70,8 @@ static int match_word(struct conf *c, const struct mu_conf_key_row *key, const c
 	}
 	const char *given = mu_arena_printf(c->arena, "%.*s", (int)(len > 80 ? 80 : len), value);
 	if (strstr(key->words, "-*")) {
-		conf__note(c, key->name, mu_arena_printf(c->arena, "unknown value %s is ignored", given));
+		if (!conf__report_difference(c, key->name, given))
+			conf__note(c, key->name, mu_arena_printf(c->arena, "unknown value %s is ignored", given));
 		*ret = NULL;
 		return 0;
 	}

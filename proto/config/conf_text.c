@@ -27,7 +27,7 @@ int conf__fail(struct conf *c, int code, const char *format, ...)
 	return mu_fail(c->err, code, "%s line %d: %s", c->file, c->line, sentence);
 }
 
-static void tell(struct conf *c, enum mu_conf_finding kind, const char *key, const char *note)
+void conf__tell(struct conf *c, enum mu_conf_finding kind, const char *key, const char *note)
 {
 	if (!*note || (!c->note && !c->report))
 		return;
@@ -46,12 +46,12 @@ static void tell(struct conf *c, enum mu_conf_finding kind, const char *key, con
 
 void conf__note(struct conf *c, const char *key, const char *note)
 {
-	tell(c, MU_CONF_WARNING, key, note);
+	conf__tell(c, MU_CONF_WARNING, key, note);
 }
 
 void conf__differs(struct conf *c, const char *setting, const char *effect)
 {
-	tell(c, MU_CONF_DIFFERENCE, setting, effect);
+	conf__tell(c, MU_CONF_DIFFERENCE, setting, effect);
 }
 
 void conf__ignored(struct conf *c, const char *setting)

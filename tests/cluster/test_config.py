@@ -144,8 +144,8 @@ def test_checker(t):
     done = check_with("KilWait=1\nDebugFlags=nosuch\nSlurmUser=nosuchuser\nPartitionName=p Nodes=nosuch\n")
     equal((done.code, done.err.count("musterd: error: ")), (1, 4), "exit code and errors in %s" % done.err)
     check_with("NodeName=wide ThreadsPerCore=128\n").refused("Node wide has more CPUs")
-    ignored, noticed = check_with("TCPTimeout=50\nJobSubmitPlugins=pbs\n").ok().err.split("Users will notice")
-    check("TCPTimeout" in ignored and "JobSubmitPlugins=pbs" in noticed, "the lists: %s %s", ignored, noticed)
+    ignored, noticed = check_with("TCPTimeout=50\nCompleteWait=32\n").ok().err.split("Users will notice")
+    check("TCPTimeout" in ignored and "CompleteWait=32" in noticed, "the lists: %s %s", ignored, noticed)
 
 
 @test(sizes="ci full")

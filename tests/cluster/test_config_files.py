@@ -93,5 +93,6 @@ def test_forms_of_job_container_conf(t):
     c = t.cluster(controllers=1, nodes=1, settings={"SlurmctldParameters": "enable_configless"})
     set_key(c, "JobContainerType", "job_container/tmpfs")
     write(c, "job_container.conf", 'AutoBasePath="true"\rNodeName="n1" BasePath="/x"\rSharde=true\r')
-    checked = c.run("musterd", "-t").ok()
-    check("are ignored: Sharde" in checked.out + checked.err, "the misspelt key is not named: %s", checked.out + checked.err)
+    c.run("musterd", "-t").refused("the key Sharde")
+    write(c, "job_container.conf", 'AutoBasePath="true"\rNodeName="n1" BasePath="/x"\r')
+    c.run("musterd", "-t").ok()

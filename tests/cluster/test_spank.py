@@ -113,7 +113,7 @@ def test_spank_loading(t):
     good = build(t, "good", PLUGIN + "void *all[] = {slurm_strerror, %s};\n" % ", ".join(functions)
                  + '__attribute__((constructor)) static void note(void) { mkdir("%s", 0755); }' % mark)
     plug(c, f"required {good}")
-    check("set MusterSpank=yes" in check_config(c).ok().err, "the checker does not say how to turn plugins on")
+    check_config(c).refused("set MusterSpank=yes")
     c.run("srun", "true").ok()
     with open(c.dir + "/muster.conf", "a") as conf:
         conf.write("MusterSpank=yes\n")

@@ -86,8 +86,7 @@ def test_token_shared_key(t):
     equal(user_of(c, rest.token_of(c, USER)), USER, "the user of a token without the shared key")
 
     key_file(c.dir + "/state/c1/jwt_hs256.key", key)
-    restart_with(c, "disable_tokens")
-    c.wait_logged("c1", "unknown option disable_tokens")
+    restart_with(c, "max_token_lifespan=3600")
     equal(user_of(c, jwt.encode(claims(sun=USER), key)), USER, "the user of a token with the key in StateSaveLocation")
 
 

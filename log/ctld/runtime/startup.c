@@ -7,6 +7,7 @@
 #include "log/ctld/runtime/first_start.h"
 #include "log/ctld/runtime/startup.h"
 #include "log/ctld/runtime/tie_breaker.h"
+#include "log/client/conf_files.h"
 #include "log/os/daemon.h"
 #include "log/os/files.h"
 #include "log/os/safe_open.h"
@@ -133,6 +134,8 @@ int ctl_setup(struct ctl *c, struct mu_err *err)
 {
 	int code = ctl_setup_paths(c, err);
 
+	if (!code)
+		code = conf_files_check_protections(c->opt.conf_path, err);
 	if (code)
 		return code;
 	(void)files_make_dirs(c->run_dir, 0755);

@@ -183,11 +183,6 @@ void ctl_tokens_load(struct ctl *c)
 	if (!strcasestr(mu_conf_AuthAltTypes(c->conf), "auth/jwt"))
 		return;
 	ctl_tokens_review(c->conf, log_finding, NULL);
-	/* The parser has said this before the log file was open. */
-	char *rest = mu_arena_strdup(&keys.arena, mu_conf_AuthAltParameters(c->conf));
-	for (char *word; (word = strsep(&rest, ","));)
-		if (*word && mu_conf_find_word(MU_KEY_AuthAltParameters, word + strspn(word, " ")) < 0)
-			diag_error("AuthAltParameters: ignoring the unknown option %s.", strsep(&word, "="));
 	shared_file.path = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwt_key, &keys.arena);
 	jwks_file.path = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks, &keys.arena);
 	/* slurm.conf(5): with jwks, no shared key is loaded by default. */

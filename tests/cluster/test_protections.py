@@ -1,0 +1,59 @@
+"""A file that configures a protection which Muster lacks is refused."""
+import pathlib
+
+from harness import check, equal, local, test, wait_until
+
+TMPFS = "JobContainerType=job_container/tmpfs"
+# Lines of muster.conf, files beside it, and what the refusal names: the setting and the remedy.
+REFUSED = [
+    ("MCSPlugin=mcs/group\nMCSParameters=enforced,select,privatedata", {}, ["MCSPlugin=mcs/group", "ExclusiveUser=YES"]),
+    ("JobSubmitPlugins=require_timelimit,job_submit/throttle", {}, ["JobSubmitPlugins=job_submit/throttle", "job_submit.lua"]),
+    ("Include more.conf", {"more.conf": "privatedata=jobs,usgae\n"}, ["more.conf line 1: PrivateData=usgae", "muster.conf(5)"]),
+    ("", {"plugstack.conf": "optional a.so\ninclude b.conf\n", "b.conf": "required b.so\n"}, ["b.conf:1", "b.so", "MusterSpank=yes"]),
+    (TMPFS, {"job_container.conf": "BasePath=none\nInitScript=/bin/true\n"}, ["InitScript", "Prolog"]),
+    ("PrivateData=jobs", {"slurmdbd.conf": "StoragePass=hunter2\r\nprivatedata = jobs,usage\r\n"}, ["PrivateData=usage", "muster.conf"]),
+    ("", {"slurmdbd.conf": "Include db.conf\n", "db.conf": "DisableCoordDBD=YES\n"}, ["DisableCoordDBD=YES", "coordinators"])]
+ACCEPTED = [
+    ("MCSPlugin=mcs/none\nPrEpPlugins=prep/script\nSlurmdUser=root\nTLSType=tls/none\nJobSubmitPlugins=require_timelimit", {}),
+    ("", {"plugstack.conf": "optional a.so\n# required b.so\n", "job_container.conf": "InitScript=/bin/true\n"}),
+    (TMPFS, {"job_container.conf": "BasePath=none EntireStepInNS=true\n"}),
+    ("PrivateData=jobs,users", {"slurmdbd.conf": "PrivateData=Job,users\n#PrivateData=usage\nDisableCoordDBD=no\n"})]
+
+
+def write_files(c, base, lines, files):
+    for name in {name for _, others, *_ in REFUSED + ACCEPTED for name in others}:
+        pathlib.Path(c.dir, name).unlink(missing_ok=True)
+    for name, text in {"muster.conf": base + lines + "\n", **files}.items():
+        local.write(c.dir + "/" + name, text)
+
+
+@test(prolog=False)
+def test_missing_protections(t):
+    c = t.cluster(controllers=1, nodes=1)
+    base = pathlib.Path(c.dir, "muster.conf").read_text()
+    for lines, files in ACCEPTED:
+        write_files(c, base, lines, files)
+        c.run("musterd", "-t").ok()
+        c.run("scontrol", "reconfigure", "--plan").ok()
+    for lines, files, words in REFUSED:
+        write_files(c, base, lines, files)
+        for command in ("musterd -t", "scontrol reconfigure", "musterd --reload -n c1"):
+            check("hunter2" not in c.run(*command.split()).refused(*words).err, "%s shows the database's password", command)
+    equal(c.run("muster", "events", "--from", "@1", "--kind", "config_set").ok().out, "", "the changes of the configuration")
+
+    # A node and its jobs do not depend on the correction.
+    write_files(c, base, *REFUSED[0][:2])
+    check("MCSPlugin=mcs/group" in c.run("muster", "doctor", "--name", "c1").out, "muster doctor does not name the setting")
+    c.stop("n1")
+    wait_until("the agent's end", 30, lambda: not local.child_of(c.c, "n1"))
+    c.start("n1")
+    c.run("srun", "true").ok()
+
+    c.stop("c1")
+    wait_until("the controller's end", 30, lambda: not local.child_of(c.c, "c1"))
+    for lines, files, words in REFUSED:
+        write_files(c, base, lines, files)
+        c.run("musterd", "-D", "-n", "c1").refused("fatal", *words)
+    write_files(c, base, "", {})
+    c.start("c1")
+    c.run("srun", "true").ok()
