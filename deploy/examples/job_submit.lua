@@ -8,11 +8,16 @@ local function wants_gpus(job)
     return false
 end
 
+-- A job may name several partitions.
+local function names_gpu_partition(partitions)
+    return ("," .. (partitions or "") .. ","):find(",gpu,", 1, true) ~= nil
+end
+
 function slurm_job_submit(job_desc, part_list, submit_uid)
     if job_desc.partition == nil and wants_gpus(job_desc) and part_list.gpu then
         job_desc.partition = "gpu"
     end
-    if job_desc.partition == "gpu" and not wants_gpus(job_desc) then
+    if names_gpu_partition(job_desc.partition) and not wants_gpus(job_desc) then
         slurm.log_user("The partition gpu is for jobs that request a GPU.")
         return slurm.ESLURM_INVALID_GRES
     end
@@ -24,7 +29,7 @@ function slurm_job_submit(job_desc, part_list, submit_uid)
 end
 
 function slurm_job_modify(job_desc, job_rec, part_list, modify_uid)
-    if modify_uid ~= 0 and job_desc.partition == "gpu" and not wants_gpus(job_rec) then
+    if modify_uid ~= 0 and names_gpu_partition(job_desc.partition) and not wants_gpus(job_rec) then
         slurm.log_user("Job %d requests no GPU.", job_rec.job_id)
         return slurm.ESLURM_INVALID_GRES
     end

@@ -188,7 +188,8 @@ def test_submit_filter_rules(t):
 
     shutil.copy(TOP + "/deploy/examples/job_submit.lua", c.dir)
     equal(shown(c, sbatch(c, "example", "-G1").ok().out, "%P %l"), "gpu 1:00:00", "the example's routing")
-    sbatch(c, "example", "-p", "gpu").refused("request a GPU", "Invalid generic resource")
+    for partitions in ("gpu", "debug,gpu"):
+        sbatch(c, "example", "-p", partitions).refused("request a GPU", "Invalid generic resource")
     os.unlink(c.dir + "/job_submit.lua")
     c.check_history()
 
