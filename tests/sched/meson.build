@@ -82,6 +82,7 @@ test('sched virtual', seeded, args: [executable('sched_virtual', 'sim/virtual.c'
 test('sched packed map', executable('test_packed_map', 'record/packed_map.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
 test('sched answer table', executable('test_answer_table', 'record/answer_table.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
 test('sched shared rows', executable('test_shared_rows', 'apply/shared_rows.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
+test('sched allocation steps', executable('test_allocation_steps', 'backfill/allocation_steps.c', 'harness.c', dependencies: sched_test_deps + [criterion_dep], include_directories: root_inc), suite: 'sched')
 # The nodes' state machine and the controllers together, against planted outcomes.
 simulate_runs = executable('simulate_runs', '../runs/controller.c', '../runs/main.c', '../runs/node.c', '../runs/plants.c', '../runs/processes.c',
   '../runs/holder.c', '../runs/steps.c',
