@@ -145,8 +145,7 @@ static int read_programs(struct srun *s, uint32_t tasks, struct mu_err *err)
 	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
 	const char *path = s->args->words[0];
 	struct mu_multiprog prog;
-	struct mu_view text;
-	char *data, **words;
+	char *data, *text, **words;
 	size_t len, count;
 	int rc;
 
@@ -154,15 +153,15 @@ static int read_programs(struct srun *s, uint32_t tasks, struct mu_err *err)
 		return 0;
 	rc = cli_read_file(path, MU_MULTIPROG_BYTES, &s->cli->arena, &data, &len, err);
 	if (!rc)
-		rc = mu_text_verbatim(path, (struct mu_view){(uint8_t *)data, len}, &text, err);
+		rc = mu_text_clean_bytes(path, data, len, &s->cli->arena, &text, err);
 	if (rc)
 		return rc;
-	rc = mu_multiprog_parse((const char *)text.data, text.len, &scratch, &prog, err);
+	rc = mu_multiprog_parse(text, strlen(text), &scratch, &prog, err);
 	for (uint32_t t = 0; rc == 0 && t < tasks; t++)
 		rc = mu_multiprog_words(&prog, t, &scratch, &words, &count, err);
 	if (rc)
 		return mu_wrap(err, "Configuration file %s invalid", path);
-	s->programs = (ProtobufCBinaryData){text.len, (uint8_t *)text.data};
+	s->programs = (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
 	return 0;
 }
 

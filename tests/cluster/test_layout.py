@@ -43,6 +43,9 @@ def test_layouts(t):
     equal(sorted(done.out.splitlines()), ["0: master 0 of %t tail", "1: worker 1 0 more tail", "2: worker 2 1 more tail", "3: rest 3",
                                           "4: worker 4 2 more tail", "5: rest 5"], "--multi-prog")
     wait_until("its name in sacct", 30, lambda: "jobs.conf" in c.run("sacct", "-n", "-P", "-j", job, "-o", "JobName").ok().out)
+    pasted = c.script("0\u00a0echo a\r1 echo\u00a0b\r", name="pasted.conf")
+    equal(sorted(c.run("srun", "-l", "-n2", "--multi-prog", pasted, env=inside, user=USER).ok().out.splitlines()), ["0: a", "1: b"],
+          "--multi-prog with CR and no-break spaces")
     short = c.script("0 true\n", name="short.conf")
     c.run("srun", "-n2", "--multi-prog", short, env=inside, user=USER).refused("No executable program specified for this task")
     wrong = c.script("zero true\n", name="wrong.conf")
