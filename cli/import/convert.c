@@ -47,12 +47,15 @@ static const char *field(const struct converter *c, enum export_column column)
 static void reject(struct converter *c, enum export_column column, const char *reason)
 {
 	const char *value = field(c, column);
+	const char *character = mu_text_confusable(value, strlen(value));
 
-	if (!c->code)
-		c->code =
-		    mu_fail(c->err, MU_ESYNTAX, "%s \"%s%s\" %s", export_column_name(column),
-			    mu_mask_string(mu_text_to_utf8(value, strnlen(value, SHOWN_BYTES), c->arena)),
-			    strlen(value) > SHOWN_BYTES ? "..." : "", reason);
+	if (c->code)
+		return;
+	if (character)
+		reason = mu_arena_printf(c->arena, "contains %s, and %s", character, reason);
+	c->code = mu_fail(c->err, MU_ESYNTAX, "%s \"%s%s\" %s", export_column_name(column),
+			  mu_mask_string(mu_text_to_utf8(value, strnlen(value, SHOWN_BYTES), c->arena)),
+			  strlen(value) > SHOWN_BYTES ? "..." : "", reason);
 }
 
 /* ---- values ---- */

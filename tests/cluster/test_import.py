@@ -321,6 +321,7 @@ BAD = [(record(2, Submit=BEGIN, Start="2025-01-01T00:00:10"), 'Start "2025-01-01
        (record(2, End=BEGIN), "is before Start"),
        (record(2, End=4000000000), "is in the future"),
        (record(2, State="DONE"), 'State "DONE" is not a job state'),
+       (record(2, State="CANCELLED\u00a0by 0"), "contains a no-break space (U+00A0), and is not a job state"),
        (record(2, State="CANCELLED+"), "is not a job state"),
        (record(2, UID="-1"), 'UID "-1" is not a whole number'),
        (record(2, UID="9" * 30), "is not a whole number"),

@@ -244,8 +244,12 @@ static char *value_of(const struct reader *r, enum role role)
 
 static int fail_for_value(const struct reader *r, enum role role, const char *remedy)
 {
-	return mu_fail(r->err, MU_EINVAL, "%s:%zu: %s is \"%.80s\"; %s", r->options->path, r->row.line,
-		       r->header.field[r->column[role] - 1], mu_mask_string(value_of(r, role)), remedy);
+	char *value = value_of(r, role);
+	const char *character = mu_text_confusable(value, strlen(value));
+
+	return mu_fail(r->err, MU_EINVAL, "%s:%zu: %s is \"%.80s\"%s%s; %s", r->options->path, r->row.line,
+		       r->header.field[r->column[role] - 1], mu_mask_string(value),
+		       character ? ", with " : "", character ? character : "", remedy);
 }
 
 static int read_time(struct reader *r, enum role role, int64_t *ret_sec)
