@@ -11,6 +11,7 @@ struct listing {
 	const char *path;
 	struct mu_arena *arena;
 	bool has_heading;
+	size_t errors;
 };
 
 static void print_finding(void *arg, enum mu_conf_finding kind, const char *text)
@@ -22,6 +23,7 @@ static void print_finding(void *arg, enum mu_conf_finding kind, const char *text
 	if (!listing->has_heading)
 		printf("Settings: users will notice these differences from Slurm\n");
 	listing->has_heading = true;
+	listing->errors += kind == MU_CONF_ERROR;
 	printf("          %s%s\n", kind == MU_CONF_ERROR ? "error: " : "",
 	       mu_mask_string(mu_arena_strdup(listing->arena, text)));
 }
@@ -34,7 +36,7 @@ static int read_beside(void *arg, const char *name, struct mu_arena *arena, cons
 	return cli_read_conf_beside((void *)listing->path, name, arena, ret_text, err);
 }
 
-const Mu__Config *import_print_differences(const char *path, struct mu_arena *arena)
+struct import_differences import_print_differences(const char *path, struct mu_arena *arena)
 {
 	struct listing listing = {.path = path, .arena = arena};
 	struct mu_err err = {0};
@@ -42,10 +44,10 @@ const Mu__Config *import_print_differences(const char *path, struct mu_arena *ar
 
 	if (cli_read_conf(path, arena, &text, &err)) {
 		print_finding(&listing, MU_CONF_ERROR, err.text);
-		return NULL;
+		return (struct import_differences){NULL, listing.errors};
 	}
 	const Mu__Config *config = mu_conf_check(path, text, read_beside, print_finding, &listing, arena);
 
 	unread_files_report(path, print_finding, &listing);
-	return config;
+	return (struct import_differences){config, listing.errors};
 }

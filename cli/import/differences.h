@@ -4,7 +4,12 @@
 
 #include "proto/config/conf.h"
 
-/* Prints the list for the file PATH. Returns its configuration in ARENA, or prints the errors and returns NULL. */
-const Mu__Config *import_print_differences(const char *path, struct mu_arena *arena);
+struct import_differences {
+	const Mu__Config *config; /* without the faulty parts; NULL if an error ended the check */
+	size_t errors;
+};
+
+/* Prints the list for the file PATH, with its errors. The configuration is in ARENA. */
+struct import_differences import_print_differences(const char *path, struct mu_arena *arena);
 
 #endif

@@ -302,7 +302,7 @@ static int import(struct cli *c, struct options *o, struct sandbox *sandbox, str
 	if (!code && moves)
 		code = move_run(&move, err);
 	if (!code && o->conf) {
-		const Mu__Config *config = import_print_differences(o->conf, &c->arena);
+		const Mu__Config *config = import_print_differences(o->conf, &c->arena).config;
 
 		if (config && tries_filter)
 			filter_trial_run(c, sandbox, o->conf, config, &s);

@@ -2,7 +2,8 @@
 #include "cli/import/pilot.h"
 
 #include <ctype.h>
-#include <glob.h>
+#include <dirent.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -84,9 +85,14 @@ static void note_setting(struct pilot *p, const struct mu_conf_setting *s)
 		mu_buf_add(&p->programs, &s->value, sizeof s->value);
 }
 
+static bool is_partition(const struct mu_conf_line *line)
+{
+	return line->count && strcasecmp(line->setting[0].key, "PartitionName") == 0;
+}
+
 static void warn_about_accounts(const struct pilot *p, const struct mu_conf_line *line)
 {
-	if (!p->move->accounts || !line->count || strcasecmp(line->setting[0].key, "PartitionName") != 0)
+	if (!p->move->accounts || !is_partition(line))
 		return;
 	const char *partition = line->setting[0].value;
 
@@ -105,7 +111,8 @@ static void warn_about_accounts(const struct pilot *p, const struct mu_conf_line
 	}
 }
 
-/* Appends LINE. The settings that only Slurm may have move into comments above it. */
+/* Appends LINE. The settings that only Slurm may have move into comments above it. A partition keeps its own SuspendTime,
+ * which does nothing without SuspendProgram, and which would be the cluster's on a line of its own. */
 static void add_line(void *arg, const struct mu_conf_line *line)
 {
 	struct pilot *p = arg;
@@ -121,7 +128,7 @@ static void add_line(void *arg, const struct mu_conf_line *line)
 		const struct mu_conf_setting *s = &line->setting[i];
 
 		note_setting(p, s);
-		if (!mu_list_has(slurm_only_keys, s->key))
+		if (is_partition(line) || !mu_list_has(slurm_only_keys, s->key))
 			continue;
 		add_comment(p, "#Slurm: ", line->text + s->start, s->end - s->start);
 		mu_buf_add(&kept, line->text + from, s->start - from);
@@ -177,7 +184,8 @@ static int add_own_settings(struct pilot *p, struct mu_err *err)
 	if (gethostname(p->host, sizeof p->host - 1))
 		return mu_fail(err, MU_EIO, "cannot get the name of this host: %m");
 	p->host[strcspn(p->host, ".")] = '\0';
-	p->port = (unsigned)slurm_port + PORT_DISTANCE;
+	p->port = (unsigned)(slurm_port + PORT_DISTANCE < UINT16_MAX ? slurm_port + PORT_DISTANCE
+								     : slurm_port - PORT_DISTANCE);
 	p->first_job_id = move_first_job_id(p->move->slurm_next_id);
 	if (!mu_list_has(parameters, "enable_configless"))
 		parameters =
@@ -257,17 +265,34 @@ static int copy_file(struct pilot *p, const char *name, struct mu_err *err)
 	return 0;
 }
 
+static int is_lua_script(const struct dirent *entry)
+{
+	return fnmatch("*.lua", entry->d_name, FNM_PERIOD) == 0;
+}
+
+static int copy_lua_scripts(struct pilot *p, struct mu_err *err)
+{
+	struct dirent **entries;
+	int count = scandir(p->slurm_dir, &entries, is_lua_script, alphasort), rc = 0;
+
+	if (count < 0)
+		return mu_fail(err, MU_EIO, "cannot list %s: %m", p->slurm_dir);
+	for (int i = 0; i < count; i++) {
+		if (!rc)
+			rc = copy_file(p, entries[i]->d_name, err);
+		free(entries[i]);
+	}
+	free(entries);
+	return rc;
+}
+
 static int copy_files(struct pilot *p, struct mu_err *err)
 {
 	const char *const *programs = (const char *const *)p->programs.data;
-	MU_CLEANUP(globfree) glob_t scripts = {0};
 
-	if (copy_file(p, "topology.yaml", err) || copy_file(p, "plugstack.conf", err))
+	if (copy_file(p, "topology.yaml", err) || copy_file(p, "plugstack.conf", err) ||
+	    copy_lua_scripts(p, err))
 		return err->code;
-	(void)glob(path_in(p, p->slurm_dir, "*.lua"), 0, NULL, &scripts);
-	for (size_t i = 0; i < scripts.gl_pathc; i++)
-		if (copy_file(p, basename(scripts.gl_pathv[i]), err))
-			return err->code;
 	for (size_t i = 0; i < p->programs.len / sizeof *programs; i++)
 		if (copy_file(p, programs[i], err))
 			return err->code;
@@ -355,6 +380,12 @@ int pilot_configure(struct move *m, const char *dir, struct mu_err *err)
 	    p.host, p.port, p.port + 1);
 	move_report("Job IDs:  from %u; before jobs move, Slurm needs MaxJobId=%u or less", p.first_job_id,
 		    p.first_job_id - 1);
-	(void)import_print_differences(path_in(&p, dir, "muster.conf"), p.arena);
+	const char *written = path_in(&p, dir, "muster.conf");
+
+	if (import_print_differences(written, p.arena).errors)
+		return mu_fail(err, MU_EINVAL,
+			       "musterd will refuse %s; correct the errors above in that file, and check it "
+			       "with musterd -t",
+			       written);
 	return 0;
 }
