@@ -162,7 +162,7 @@ void doctor_check_directories(struct doctor *d)
 
 /* ---- site programs ---- */
 
-enum runs_as { AS_ROOT, AS_SLURM_USER, AS_CONTROLLER, AS_JOB_USER };
+enum runs_as { AS_ROOT, AS_SLURM_USER, AS_MAILER, AS_CONTROLLER, AS_JOB_USER };
 
 static const struct program {
 	enum mu_conf_key key;
@@ -178,7 +178,7 @@ static const struct program {
     {MU_KEY_HealthCheckProgram, AS_ROOT, false},
     {MU_KEY_UnkillableStepProgram, AS_ROOT, false},
     {MU_KEY_FenceProgram, AS_ROOT, false},
-    {MU_KEY_MailProg, AS_ROOT, false},
+    {MU_KEY_MailProg, AS_MAILER, false},
     {MU_KEY_SrunProlog, AS_JOB_USER, true},
     {MU_KEY_SrunEpilog, AS_JOB_USER, true},
     {MU_KEY_SuspendProgram, AS_CONTROLLER, false},
@@ -216,9 +216,9 @@ static void check_interpreter(struct doctor *d, const char *key, const char *pat
 static void check_program(struct doctor *d, const struct program *p, const char *path)
 {
 	const char *key = mu_conf_keys[p->key].name;
-	uid_t uid = p->user == AS_ROOT ? 0 : p->user == AS_JOB_USER ? DOCTOR_ORDINARY_UID : d->slurm_uid;
-	int error =
-	    child_access_as(p->user == AS_JOB_USER && getuid() ? getuid() : uid, path, X_OK, d->arena);
+	bool is_ordinary = p->user == AS_JOB_USER || (p->user == AS_MAILER && d->slurm_uid == 0);
+	uid_t uid = p->user == AS_ROOT ? 0 : is_ordinary ? DOCTOR_ORDINARY_UID : d->slurm_uid;
+	int error = child_access_as(is_ordinary && getuid() ? getuid() : uid, path, X_OK, d->arena);
 	struct stat st;
 
 	if (error <= 0 && stat(path, &st))

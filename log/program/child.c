@@ -110,11 +110,15 @@ static void list_files(const Mu__ProgramOrder *order, struct child_shared *share
 
 static void become_user(const Mu__ProgramOrder *order, struct program_status *status)
 {
-	const struct passwd *user = nss_user(order->user, &arena);
+	const char *name = order->user;
+	const struct passwd *user = nss_user(name, &arena);
 
+	if (order->avoids_root && (!user || user->pw_uid == 0)) {
+		name = "nobody";
+		user = nss_user(name, &arena);
+	}
 	if (!user)
-		fail(status, PROGRAM_FAULT_USER,
-		     mu_arena_printf(&arena, "user %s does not exist", order->user));
+		fail(status, PROGRAM_FAULT_USER, mu_arena_printf(&arena, "user %s does not exist", name));
 	gid_t gid = order->has_gid ? order->gid : user->pw_gid;
 
 	if (user->pw_uid != getuid() &&

@@ -41,6 +41,8 @@ def test_control_characters(t):
     with open(mailer, "w") as f:
         f.write('#!/bin/sh\n{ printf "%%s\\n" "$@"; env; } >>%s.out\n' % mailer)
     os.chmod(mailer, 0o755)
+    open(mailer + ".out", "w").close()
+    os.chmod(mailer + ".out", 0o666)
     scene = Scene(t, PLANTED, MailProg=mailer, SlurmctldDebug="debug5", SlurmdDebug="debug5", DebugFlags="TraceJobs,AuditRPCs")
     c, names = scene.c, scene.names
     # Paths and arguments need not even be UTF-8.
@@ -103,7 +105,7 @@ def test_mail_recipients(t):
 @test(sizes="ci full", build="plain")
 def test_mail_recipient_on_node(t):
     """The agent checks again, for jobs that an earlier version accepted. Here MailDomain makes the recipient invalid."""
-    called = os.path.join(t.dir, "called")
+    called = os.path.join(t.dir, "c/home/called")
     c = t.cluster(controllers=1, nodes=1, settings={"MailProg": t.dir + "/c/home/mailer", "MailDomain": "x|cmd"})
     c.script('#!/bin/sh\necho "$3" >>%s\n' % called, "mailer")
     c.run("sbatch", "--wait", "--mail-type=BEGIN", "--wrap", "true", user=USER).ok()

@@ -76,7 +76,7 @@ def test_hung_site_files(t):
     """The health check, MailProg, oci.conf and TmpFS hang, also across a restart. Only the container job waits."""
     share = file_server(t)
     program(share.backing + "/health", "true")
-    program(share.backing + "/mail", 'echo "$2" >%s/mailed' % t.dir)
+    program(share.backing + "/mail", 'echo "$2" >%s/c/home/mailed' % t.dir)
     local.write(share.backing + "/oci.conf", NO_RUNTIME)
     c = t.cluster(controllers=1, nodes=1, gpus=0, settings={
         "HealthCheckProgram": share.path + "/heal*", "HealthCheckInterval": "1", "MailProg": share.path + "/mail", "TmpFS": share.path})
@@ -90,7 +90,7 @@ def test_hung_site_files(t):
         wait_logged(c, "n1", "oci.conf hangs")
         finishes(c, "first", first)
     equal((settle(c, boxed), c.read("boxed")), (("COMPLETED", "0:0"), "inside\n"), "the container job")
-    wait_until("the delayed mail", 30, lambda: "Began" in text_of(t.dir + "/mailed"))
+    wait_until("the delayed mail", 30, lambda: "Began" in text_of(c.home + "/mailed"))
     with hung(share):
         c.stop("n1")
         c.start("n1")

@@ -43,6 +43,7 @@ def test_idle_gpus_batch(t):
     """A job on two nodes is marked only while both are measured idle. It goes when another job waits, and is then held."""
     box, mailer = pathlib.Path(t.dir, "box"), pathlib.Path(t.dir, "mail")
     box.touch()
+    box.chmod(0o666)
     mailer.write_text(f'#!/bin/sh\necho "$2 $(cat)" >>{box}\n')
     mailer.chmod(0o755)
     c = cluster(t, nvml=1, nodes=2, settings={"MailProg": str(mailer)})

@@ -11,6 +11,7 @@ def test_mail(t):
     """Each kind of mail once, with Slurm's subjects; nobody else's; a restarted agent forgets none and repeats none."""
     box = os.path.join(t.dir, "box")
     open(box, "w").close()
+    os.chmod(box, 0o666)
     write(os.path.join(t.dir, "mail"), "#!/bin/sh\necho \"$3|$SLURM_JOB_MAIL_TYPE|$2\" >>%s\n" % box)
     c = t.cluster(controllers=1, nodes=1, settings={"MailProg": t.dir + "/mail", "MailDomain": "example.org", "KillWait": "1"})
 
@@ -49,6 +50,7 @@ def test_mail_without_a_node(t):
     """A job that never runs has its mails all the same: cancelled while it waits, its deadline gone, its dependency impossible."""
     box = os.path.join(t.dir, "box")
     open(box, "w").close()
+    os.chmod(box, 0o666)
     write(os.path.join(t.dir, "mail"), "#!/bin/sh\necho \"$3|$SLURM_JOB_MAIL_TYPE|$2\" >>%s\n" % box)
     c = t.cluster(controllers=1, nodes=2, settings={"MailProg": t.dir + "/mail", "MailDomain": "example.org"})
 
@@ -75,6 +77,7 @@ def test_mail_limits(t):
     """Shares of the time limit: the shortest limit is a minute."""
     box = os.path.join(t.dir, "box")
     open(box, "w").close()
+    os.chmod(box, 0o666)
     write(os.path.join(t.dir, "mail"), "#!/bin/sh\necho \"$SLURM_JOB_MAIL_TYPE|$2\" >>%s\n" % box)
     c = t.cluster(controllers=1, nodes=1, settings={"MailProg": t.dir + "/mail", "KillWait": "1"})
     late = c.sbatch("-J", "late", "-t", "1", "--mail-type=TIME_LIMIT_50,TIME_LIMIT_80,TIME_LIMIT,FAIL", "-o", "none", "--wrap", "sleep 300", user=USER)
@@ -83,3 +86,12 @@ def test_mail_limits(t):
     seen = sorted(line.split("|") for line in open(box).read().splitlines())
     equal([m[0] for m in seen], ["Failed", "Reached 50% of time limit", "Reached 80% of time limit", "Reached time limit"], "the mails")
     check("Reached 50% of time limit" in seen[1][1] and ", TIMEOUT, " in seen[0][1], "they say %r", seen)
+
+
+@test(prolog=False)
+def test_mail_is_not_sent_as_root(t):
+    """SlurmUser is root here, so the mailer has none of root's groups either."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MailProg": t.dir + "/c/home/mailer"})
+    c.script("#!/bin/sh\necho $(id -un) $(id -Gn) >%s/sender\n" % c.home, "mailer")
+    c.run("sbatch", "--wait", "--mail-type=BEGIN", "--wrap", "true").ok()
+    equal(c.wait_text("sender", "\n"), "nobody nogroup\n", "the mailer's user and groups")

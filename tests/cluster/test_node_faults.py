@@ -71,10 +71,10 @@ def test_image_too_large(t):
 
 @test(sizes="ci full", prolog=False)
 def test_mail_in_background(t):
-    mail = program(t.dir + "/mail", '(while kill -0 $$; do sleep 0.1; done; sleep 0.2; echo "$2" >%s/sent) &' % t.dir)
+    mail = program(t.dir + "/mail", '(while kill -0 $$; do sleep 0.1; done; sleep 0.2; echo "$2" >%s/c/home/sent) &' % t.dir)
     c = t.cluster(controllers=1, nodes=1, gpus=0, settings={"MailProg": mail})
     runs_a_step(c, "--mail-type=BEGIN")
-    wait_until("the mail", 20, lambda: "Began" in text_of(t.dir + "/sent"))
+    wait_until("the mail", 20, lambda: "Began" in text_of(c.home + "/sent"))
 
 
 @test(sizes="ci full", prolog=False)

@@ -82,6 +82,8 @@ def test_resume_during_epilog(t):
 def test_mail_about_a_dead_node(t):
     """Another node sends it, and the dead one does not repeat it when it returns."""
     mailer = program(t, "mail", "echo $SLURM_JOB_NAME $SLURM_JOB_MAIL_TYPE $SLURM_JOB_STATE $SLURMD_NODENAME >>calls")
+    pathlib.Path(t.dir, "calls").touch()
+    pathlib.Path(t.dir, "calls").chmod(0o666)
     c = t.cluster(controllers=1, nodes=2, settings={"MailProg": mailer, "KillWait": "1"})
     c.sbatch("-J", "lost", "-w", "n1", "--no-requeue", "--mail-type=ALL", "-o", "none", "--wrap", "sleep 300")
     wait_until("the first mail", 30, lambda: calls(t))

@@ -165,8 +165,10 @@ static Mu__ProgramOrder make_order(struct agent *a, const struct request *r, str
 	/* These may do their work in the background. */
 	o.has_keep_group = o.keep_group = r->kind == AGENT_MAIL || r->kind == AGENT_REBOOT;
 	/* The programs that Slurm's controller runs are SlurmUser's, who may drain nodes and requeue jobs. */
-	if (r->kind == AGENT_PROLOG_CTLD || r->kind == AGENT_EPILOG_CTLD)
+	if (r->kind == AGENT_PROLOG_CTLD || r->kind == AGENT_EPILOG_CTLD || r->kind == AGENT_MAIL)
 		o.user = (char *)mu_conf_SlurmUser(a->live);
+	/* A mail program interprets the address and the text, which users choose. */
+	o.has_avoids_root = o.avoids_root = r->kind == AGENT_MAIL;
 	list_patterns(a, r, &o, arena);
 	o.argument = (char **)mu_arena_dup(arena, (const void *)r->argument, sizeof r->argument);
 	while (o.n_argument < ARGUMENTS_MAX && o.argument[o.n_argument])
