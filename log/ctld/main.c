@@ -79,6 +79,7 @@ static const char USAGE[] =
     "                 the next start; the cluster resumes once a majority does so\n"
     "  --no-scheduling\n"
     "                 start no jobs; for recovery from a crash in the scheduler\n"
+    "  --owner-only   serve only root and the user that it runs as; for a sandbox\n"
     "  --follower     run as a history server for the clusters in MusterFollow\n"
     "  --clock-skew SECONDS\n"
     "                 offset the clock (for testing)\n"
@@ -144,6 +145,7 @@ static void options(struct ctl *c, int argc, char **argv)
 					      {"void", required_argument, NULL, 3},
 					      {"chain", required_argument, NULL, 4},
 					      {"no-scheduling", no_argument, NULL, 'S'},
+					      {"owner-only", no_argument, NULL, 'O'},
 					      {"new-cluster", no_argument, NULL, 5},
 					      {"reload", no_argument, NULL, 6},
 					      {"fetch-jwks", no_argument, NULL, 7},
@@ -196,6 +198,9 @@ static void options(struct ctl *c, int argc, char **argv)
 		case 8:
 			only_jwks = true;
 			replace_jwks = o == 7;
+			break;
+		case 'O':
+			c->opt.owner_only = true;
 			break;
 		case 'S':
 			c->opt.no_scheduling = true;

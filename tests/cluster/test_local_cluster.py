@@ -140,6 +140,8 @@ def test_demo_in_container(t):
     url, token = re.search(r"(http://\S+)/#token=(\S+)", said).groups()
     equal((url, rest.Client(url, token).get("/muster/v1/whoami").ok()["user"]), ("http://127.0.0.2:8080", USER), "the printed link")
     check("create reservation" in shell(where, "muster audit acts --since now-2days", *AS_USER), "the user is no operator")
+    stranger = ["setpriv", "--reuid", "daemon", "--regid", "daemon", "--clear-groups"]
+    check("only the user who created it" in run(*stranger, "sh", "-c", f". {where}/env.sh; sacct -a")[1], "another user is admitted")
     for address, cause in (("127.0.0.2:8080", "already in use"), ("8080", "not an IP address"), ("127.0.0.1:70000", "1 to 65535")):
         code, said = run(TOOL, "up", t.dir + "/other", "--demo", "--listen", address)
         check(code == 1 and address in said and cause in said, "--listen %s: %s", address, said)

@@ -154,7 +154,8 @@ void ctl_slurm_metrics_publish(struct ctl *c, struct ctl_scheduler_figures (*mea
 {
 	const struct metrics_source source = {
 	    .arg = c, .route = ctl_slurm_metrics_route, .fill_page = ctl_slurm_metrics_fill};
-	struct status status = {.msec = ctl_mono_msec(), .is_enabled = *setting(c, MU_KEY_MetricsType)};
+	struct status status = {.msec = ctl_mono_msec(),
+				.is_enabled = *setting(c, MU_KEY_MetricsType) && !c->opt.owner_only};
 	bool is_switched = status.is_enabled != endpoint.status.is_enabled;
 	struct metrics_server *server = endpoint.server;
 	struct mu_err err = {0};

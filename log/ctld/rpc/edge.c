@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "log/auth/auth_discover.h"
 #include "log/auth/auth_join.h"
@@ -307,6 +308,11 @@ static void admit(void *arg)
 {
 	struct ctl *c = ((struct waiting *)arg)->ctl;
 	struct ctl_req *req = ((struct waiting *)arg)->req;
+
+	if (c->opt.owner_only && is_user(req) && req->who.uid != 0 && req->who.uid != geteuid()) {
+		ctl_req_fail(c, req, MU_EPERM, "This is a sandbox, and only the user who created it can use it");
+		return;
+	}
 	bool is_reserved = req->who.is_node || (is_user(req) && is_privileged(c, req->who.uid));
 	unsigned wait_msec = !is_reserved && is_rate_limited(req) ? ctl_traffic_take_token(req->who.uid, ctl_mono_msec()) : 0;
 

@@ -126,7 +126,7 @@ struct ctl_options {
 	const char *conf_path, *log_file;
 	char name[64];
 	bool foreground, check, clean, follower, change_dir;
-	bool no_scheduling;
+	bool no_scheduling, owner_only;
 	uint64_t void_pos; /* --void: let that position be passed over */
 	const char *void_chain;
 	int verbose;

@@ -36,7 +36,7 @@ static const char USAGE[] =
     "       muster fork start|stop DIR\n"
     "Create and start a sandbox copy of the cluster in DIR, or restart or stop one.\n"
     "Stopping keeps DIR. Run `. DIR/env.sh` to point commands at the sandbox.\n"
-    "It has its own identity and keys and listens only on loopback. Its nodes are\n"
+    "It has its own identity and keys, and admits only you and root. Its nodes are\n"
     "simulated and run no jobs, prologs, mail or fence programs. A job lasts for its\n"
     "recorded run time if known, otherwise for its time limit.\n"
     "  --at TIME       date or @POSITION to copy (default: now); with this option,\n"
@@ -217,6 +217,7 @@ static int start(const char *dir, struct mu_arena *arena, struct mu_err *err)
 		return code;
 	char *const controller[] = {(char *)find_program("musterd", arena),
 				    (char *)"-D",
+				    (char *)"--owner-only",
 				    (char *)"-f",
 				    (char *)file,
 				    (char *)"-n",
@@ -291,7 +292,7 @@ static int make_dirs(const char *dir, struct mu_err *err)
 	(void)rmdir(dir); /* An empty one is as good as none. */
 	for (size_t i = 0; i < sizeof below / sizeof *below; i++) {
 		(void)snprintf(path, sizeof path, "%s%s", dir, below[i]);
-		if (mkdir(path, i ? 0700 : 0711))
+		if (mkdir(path, 0700))
 			return mu_fail(err, MU_EIO, "cannot create %s: %s", path, strerror(errno));
 	}
 	return 0;
@@ -330,10 +331,21 @@ static int write_env(struct fork_plan *f, struct mu_err *err)
 	return fclose(out) ? mu_fail(err, MU_EIO, "%s cannot be written", path) : 0;
 }
 
+static int set_mode(const char *dir, mode_t mode, struct mu_err *err)
+{
+	if (chmod(dir, mode))
+		return mu_fail(err, MU_EIO, "cannot set the permissions of %s: %s", dir, strerror(errno));
+	return 0;
+}
+
 static int copy_cluster(struct fork_plan *f, const char *at, const char *from, const char *file, struct mu_err *err)
 {
-	int code = from ? 0 : ask_backup(f->dir, file, &f->arena, &from, err);
+	int code = from ? 0 : set_mode(f->dir, 0711, err); /* SlurmUser writes the backup below it. */
 
+	if (!code && !from)
+		code = ask_backup(f->dir, file, &f->arena, &from, err);
+	if (!code)
+		code = set_mode(f->dir, 0700, err);
 	if (!code)
 		code = view_open(mu_arena_printf(&f->arena, "%s/view", from), true, &f->from, err);
 	if (!code)
@@ -380,9 +392,6 @@ static int make(const char *dir, const char *at, const char *from, const char *e
 	view_close(f.from);
 	if (made)
 		(void)rmtree(mu_arena_printf(&f.arena, "%s/source", dir));
-	if (!code && chmod(dir, 0700))
-		code =
-		    mu_fail(err, MU_EIO, "cannot restrict the permissions of %s: %s", dir, strerror(errno));
 	if (!code)
 		code = start(dir, &f.arena, err);
 	else if (made)

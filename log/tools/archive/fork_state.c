@@ -71,7 +71,7 @@ static const char *own_value(const struct fork_plan *f, const char *key, struct 
 	case MU_KEY_AuthAltTypes:
 		return f->empty ? "auth/jwt" : value; /* for the web page */
 	case MU_KEY_AuthAltParameters:
-		return f->empty ? "(null)" : value;
+		return "(null)"; /* The site's tokens must not log in. */
 	case MU_KEY_MusterSpank:
 		return "No";
 	case MU_KEY_SlurmUser:
