@@ -150,6 +150,7 @@ static int print_json(struct cli *c, const struct listing *l)
 		json_object_end(&m.json);
 	}
 	json_array_end(&m.json);
+	json_bool(&m.json, "stale", c->age_told);
 	return cli_model_end(&m);
 }
 

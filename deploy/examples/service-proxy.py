@@ -3,7 +3,10 @@
 
 Usage: service-proxy.py SERVICE [ADDRESS:PORT]    The default is 127.0.0.1:8000.
 
-It needs no privileges. If no controller answers, the proxy keeps the addresses that it has."""
+SERVICE is a job ID, or the name of one of your services. The proxy needs no privileges. It drops the addresses when the service ends,
+and after 30 seconds without a current list, because another job may have got such a port."""
+import json
+import os
 import pathlib
 import shutil
 import signal
@@ -14,6 +17,8 @@ import tempfile
 import time
 
 SLOTS = 512  # A service has at most 256 replicas, and each can have a successor.
+LAPSE_SEC = 30
+ASK_SEC = 10
 CONFIGURATION = """\
 global
     stats socket {control} mode 600 level admin
@@ -39,11 +44,16 @@ listen service
 
 
 def ready_addresses(service: str) -> set[tuple[str, int]] | None:
-    """None if they cannot be found out now."""
-    listed = subprocess.run(["muster", "services", service, "--addresses"], stdout=subprocess.PIPE, text=True)
-    if listed.returncode:
+    """Empty if there is no such service. None if that cannot be found out now."""
+    key, owner = ("job_id", []) if service.isdigit() else ("name", [f"--user={os.getuid()}"])
+    try:
+        listed = subprocess.run(["muster", "services", "--json", *owner], stdout=subprocess.PIPE, check=True, timeout=ASK_SEC)
+    except subprocess.SubprocessError:
         return None
-    pairs = [line.rpartition(":") for line in listed.stdout.split()]
+    reply = json.loads(listed.stdout)
+    if reply["stale"]:
+        return None
+    pairs = [address.rpartition(":") for found in reply["services"] if str(found[key]) == service for address in found["addresses"]]
     try:
         return {(str(socket.getaddrinfo(host.strip("[]"), None)[0][4][0]), int(port)) for host, _, port in pairs}
     except socket.gaierror as error:
@@ -72,11 +82,17 @@ def serve(haproxy: str, service: str, listen: str, directory: pathlib.Path) -> i
     control, configuration = directory / "control", directory / "haproxy.cfg"
     configuration.write_text(CONFIGURATION.format(control=control, listen=listen, slots=SLOTS))
     slots: dict[tuple[str, int], int] = {}
+    ready: set[tuple[str, int]] = set()
+    lapse_time = 0.0
     with subprocess.Popen([haproxy, "-db", "-f", str(configuration)]) as proxy:
         try:
             while proxy.poll() is None:
-                ready = ready_addresses(service)
-                if ready is not None and control.exists():
+                answer = ready_addresses(service)
+                if answer is not None:
+                    ready, lapse_time = answer, time.monotonic() + LAPSE_SEC
+                elif time.monotonic() > lapse_time:
+                    ready = set()
+                if control.exists():
                     update(control, slots, ready)
                 time.sleep(1)
         finally:

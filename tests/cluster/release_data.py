@@ -83,7 +83,8 @@ def make_recent_history(c):
 def add_service_and_drain(c):
     """A service with a ready replica on n1, and a drained GPU there. Returns answers like those of record_answers()."""
     c.run("sacctmgr", "-i", "modify", "qos", "high", "set", "Flags=AllowServices").ok()
-    submit(c, "llm", "echo ready 8000 >>$MUSTER_PROGRESS; exec sleep infinity", "--replicas=1", "--qos=high", "--gres=gpu:1", "-wn1")
+    submit(c, "llm", "echo ready 8000 >>$MUSTER_PROGRESS; exec python3 -m http.server -b 127.0.0.1 -d /nonexistent 8000",
+           "--replicas=1", "--qos=high", "--gres=gpu:1", "-wn1")
     wait_until("the replica", 60, lambda: service_addresses(c))
     c.run("scontrol", "update", "NodeName=n1", "GPUs=1", "State=DRAIN", "Reason=ECC").ok()
     at = "--at @%d" % wire.digest(c.socket(c.leader()))[0]

@@ -4,6 +4,7 @@ import os
 import re
 
 from harness import TOP, USER, equal, test, wait_until
+from listener import READY
 
 FULL = """-J full -N2 -n4 -c2 -q high -A second -p other --comment=remark --wckey=key --prefer=a -C b --switches=1@2 --gpus=2
 --mem-per-gpu=10 --gpu-bind=closest --gpu-freq=high -t60 --time-min=10 --nice=5 --network=net --profile=task --delay-boot=5
@@ -69,7 +70,7 @@ def make_jobs(c):
     for options in OTHERS:
         c.sbatch("-H", "--wrap", "true", *options.split())
     c.run("scrontab", "-", stdin="@yearly true\n").ok()
-    c.sbatch("-Jllm", "--replicas=1", "--mem=10", "-o", "/dev/null", "--wrap", "echo ready 8000 >>$MUSTER_PROGRESS; sleep 600")
+    c.sbatch("-Jllm", "--replicas=1", "--mem=50", "-o", "/dev/null", "--wrap", READY)
     wait_until("a ready replica", 30, lambda: c.run("muster", "services", "llm", "--addresses").ok().out)
     return full
 

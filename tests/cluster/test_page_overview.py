@@ -6,6 +6,7 @@ import shlex
 
 import rest
 from harness import USER, check, equal, local, test, wait_until
+from listener import READY
 from openapi_check import Document
 from rest import MUSTER
 from test_gpus import cluster
@@ -209,8 +210,8 @@ def test_page_service(t):
     """The first two replicas to start become ready."""
     c = t.cluster(controllers=1, nodes=2, web=True)
     c.run("scontrol", "update", "PartitionName=debug", "AllowServices=YES").ok()
-    script = 'if mkdir first || mkdir second; then echo ready 8000 >>"$MUSTER_PROGRESS"; fi; exec sleep 600'
-    service = c.sbatch("-J", "llm", "--replicas=3", "--mem=10", "-t", 60, "--wrap", script, user=USER)
+    script = f"if mkdir first || mkdir second; then {READY}; fi; exec sleep 600"
+    service = c.sbatch("-J", "llm", "--replicas=3", "--mem=50", "-t", 60, "--wrap", script, user=USER)
     b = open_browser(t, c, "/jobs", USER)
     for view, selector in (("queue", "#jobs"), ("jobs", "#active")):
         b.go("/" + view)

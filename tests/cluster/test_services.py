@@ -6,7 +6,9 @@ import pathlib
 import re
 import shutil
 import signal
+import socket
 import time
+import urllib.error
 import urllib.request
 
 import rest
@@ -16,6 +18,7 @@ from test_tunnel import Background
 from test_web import TOKENS
 
 OTHER_USER = "daemon"
+LISTEN = "exec /usr/bin/python3 -m http.server --bind 127.0.0.1 --directory /nonexistent %d"
 
 
 def service_cluster(t, **options):
@@ -50,9 +53,18 @@ def why(c, job):
     return c.run("muster", "why", job, user=USER).ok().out
 
 
-def fetch(port):
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=120) as reply:
+def fetch(port, path="/", key=None):
+    request = urllib.request.Request(f"http://127.0.0.1:{port}{path}", headers={"Authorization": "Bearer " + key} if key else {})
+    with urllib.request.urlopen(request, timeout=120) as reply:
         return reply.read().decode()
+
+
+def status(port, path="/", key=None):
+    try:
+        fetch(port, path, key)
+    except urllib.error.HTTPError as error:
+        return error.code
+    return 200
 
 
 class Load:
@@ -120,10 +132,14 @@ def test_service_guide(t):
     path = {"PATH": local.environment(c.c)["PATH"].split(":")[0] + ":/usr/bin:/bin"}
     start, addresses, explain, scale, replace, end = (lambda command=command: c.run(*command.split(), user=USER, env=path).ok().out
                                                       for command in re.findall(r"^\| `(.*?)` \|", page, re.M))
+    c.run("sh", "-c", re.search(r"^    (mkdir .*)", page, re.M)[1], user=USER).ok()
+    key = c.read("llm.key").strip()
+    equal(os.stat(c.home + "/llm.key").st_mode & 0o777, 0o600, "the mode of the key")
     start()
     wait_ready(c, 3, "three replicas")
-    for address in addresses().split():
-        check("serve.sh" in fetch(address.split(":")[1]), "the server at %s does not list its folder", address)
+    for port in (address.split(":")[1] for address in addresses().split()):
+        equal([status(port), status(port, key="wrong"), status(port, key=key)], [401, 401, 200], "the replies by key")
+        equal([status(port, path, key) for path in ("/serve.sh", "/../llm.key")], [404, 404], "the replies for the owner's files")
     check("3 of its 3 replicas are ready" in explain(), "muster why says %s", explain())
     scale()
     old = wait_ready(c, 5, "five replicas")
@@ -195,7 +211,7 @@ def test_service_refusals(t):
     wait_until("the hold", 120, lambda: "no replica became ready in 3 tries" in why(c, "never"))
     check(f"scontrol release {never}" in why(c, never), "muster why says %s", why(c, never))
 
-    job = c.sbatch("-Jllm", "--replicas=1", "--wrap", "echo READY 8000 >>$MUSTER_PROGRESS; exec sleep 900", user=USER)
+    job = c.sbatch("-Jllm", "--replicas=1", "--wrap", "echo READY 18007 >>$MUSTER_PROGRESS; " + LISTEN % 18007, user=USER)
     (replica,) = wait_ready(c, 1, "a replica")
     c.run("scontrol", "update", f"JobId={job}", "Replicas=0", user=USER).refused("1 to 256")
     c.run("scontrol", "update", f"JobId={replica}", "Replicas=2", user=USER).refused(f"JobId={job}")
@@ -205,11 +221,66 @@ def test_service_refusals(t):
     c.run("muster", "forward", "llm", "8001:8000", user=USER).refused("only a local port")
     c.run("muster", "services", job, user=OTHER_USER).refused("no service")
     equal(json.loads(c.run("muster", "services", "--json", user=OTHER_USER).ok().out)["services"], [], "another user's list")
-    equal(client(c, USER).get(MUSTER + "services/llm").ok()["services"][0]["addresses"], ["127.0.0.1:8000"], "the addresses by REST")
+    equal(client(c, USER).get(MUSTER + "services/llm").ok()["services"][0]["addresses"], ["127.0.0.1:18007"], "the addresses by REST")
     equal(client(c, OTHER_USER).get(f"{MUSTER}services/{job}").status, 404, "another user's request")
     cancel(c, job)
     check("was a service" in why(c, job), "muster why says %s", why(c, job))
     c.run("scancel", never).ok()
+
+
+@test(sizes="ci full", prolog=False)
+def test_service_announces_only_its_own_port(t):
+    """The port is another job's, then nobody's, and at last the replica's."""
+    c = service_cluster(t, controllers=1, nodes=1, cpus=4)
+    listen = LISTEN % 18005
+    holder = c.sbatch("--mem=100", "--wrap", listen, user=USER)
+    wait_until("the other job's server", 60, lambda: status(18005) == 404)
+    script = f"echo ready 18005 >>$MUSTER_PROGRESS; until [ -e go ]; do sleep 0.2; done; {listen}"
+    job = c.sbatch("-Jllm", "--replicas=1", "--mem=100", "-o", "llm.out", "--wrap", script, user=USER)
+    c.wait_text("llm.out", '"ready 18005" waits until this job')
+    equal(ready(c), {}, "the replicas beside another job's server")
+    c.run("scancel", holder).ok()
+    c.wait_ended(holder)
+    equal(ready(c), {}, "the replicas without a server")
+    c.script("", "go")
+    wait_ready(c, 1, "the replica")
+    cancel(c, job)
+
+
+def check_proxy_lets_go(c, end):
+    """After END has stopped the replica, another server takes its port."""
+    serve(c, "-Jllm", "--replicas=1", answer_sec=0)
+    (replica,) = wait_ready(c, 1, "the replica")
+    port = int(service(c)["addresses"][0].split(":")[1])
+    proxy = start_proxy(c, 18006)
+    wait_until("an answer through the proxy", 60, lambda: Load.is_answered(18006), 0.5)
+    end(replica)
+    with wait_until("the port", 60, lambda: socket.create_server(("127.0.0.1", port))):
+        proxy.wait_text("is going DOWN for maintenance")
+        equal(status(18006), 503, "the proxy's reply")
+    stop_proxy(proxy)
+
+
+@test(sizes="ci full", prolog=False)
+def test_service_proxy_drops_an_ended_service(t):
+    c = service_cluster(t, controllers=1, nodes=1)
+    check_proxy_lets_go(c, lambda replica: cancel(c, service(c)["job_id"]))
+
+
+@test(sizes="ci full", prolog=False)
+def test_service_proxy_drops_an_old_answer(t):
+    """The remaining controller still lists the replica, without a quorum."""
+    c = service_cluster(t, controllers=3, nodes=1)
+
+    def end(replica):
+        job = service(c)["job_id"]
+        c.kill("c2")
+        c.kill("c3")
+        wait_until("a stale list", 60, lambda: json.loads(c.run("muster", "services", "--json").ok().out)["stale"])
+        kill_server(replica)
+        t.before_down.append(lambda: (c.start("c2"), c.start("c3"), c.leader(), cancel(c, job)))
+
+    check_proxy_lets_go(c, end)
 
 
 def wait_time_limits(c, count):

@@ -4,13 +4,14 @@
 #include <sys/param.h>
 
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/launch/job_sockets.h"
 #include "exec/agent/launch/progress_file.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
 #include "proto/value/hang_limit.h"
 #include "proto/value/service.h"
 
-enum { USEC = 1000000, POLL_WAIT_MSEC = 2, END_WAIT_MSEC = 200 };
+enum { USEC = 1000000, POLL_WAIT_MSEC = 2, END_WAIT_MSEC = 200, PORT_CHECK_EVERY_USEC = 2 * USEC };
 /* The least times between two log entries from this node about one run. */
 enum { LOG_EVERY_USEC = 60 * USEC, OTHER_NODES_EVERY_USEC = 600 * USEC, PAUSE_EVERY_USEC = 10 * USEC };
 
@@ -29,6 +30,7 @@ struct run_progress {
 	int64_t report_boot_usec;
 	bool is_sending; /* what is called "sent" is on its way to the controllers */
 	uint32_t sent_checkpoint_sec, sent_ready_port; /* 0: none */
+	uint32_t refused_port;			       /* the job was told that it does not own it */
 	struct activity sent, logged;
 	int64_t checkpoint_again_boot_usec, activity_again_boot_usec, pause_again_boot_usec,
 	    port_again_boot_usec;
@@ -182,6 +184,25 @@ static bool is_port_due(const struct agent_attempt *t, int64_t now)
 	       now >= t->progress->port_again_boot_usec;
 }
 
+/* Clients would send their requests and keys to whoever has the port. The server may not listen yet, so this is repeated. */
+static bool check_port(const struct agent *a, struct agent_attempt *t, int64_t now)
+{
+	uint32_t port = t->record->progress->ready_port;
+
+	if (job_owns_port(a, t, port))
+		return true;
+	t->progress->port_again_boot_usec = now + PORT_CHECK_EVERY_USEC;
+	if (t->steps_live && t->progress->refused_port != port) {
+		t->progress->refused_port = port;
+		agent_tell_job(t, mu_arena_printf(&t->arena,
+						  MU_PROGRESS_VARIABLE
+						  ": \"ready %u\" waits until this job, and nothing else, listens "
+						  "on that port; start the server, or choose a free port",
+						  port));
+	}
+	return false;
+}
+
 /* Whether one of them is in a pause, and the other is not. */
 static bool differ_in_pause(struct activity a, struct activity b, int64_t now)
 {
@@ -208,7 +229,7 @@ static void put_activity(struct activity latest, int64_t now, Mu__StepsReported 
 }
 
 /* NULL if nothing is due. */
-static Mu__StepsReported *make_report(struct agent_attempt *t, struct mu_arena *arena)
+static Mu__StepsReported *make_report(const struct agent *a, struct agent_attempt *t, struct mu_arena *arena)
 {
 	struct run_progress *p = progress_of(t);
 	struct activity latest = {p->report_boot_usec, t->record->progress->pause_end_boot_usec};
@@ -216,7 +237,7 @@ static Mu__StepsReported *make_report(struct agent_attempt *t, struct mu_arena *
 	int64_t now = exe_boot_usec();
 
 	r.has_checkpoint_sec = is_checkpoint_due(t, now);
-	r.has_ready_port = is_port_due(t, now);
+	r.has_ready_port = is_port_due(t, now) && check_port(a, t, now);
 	if (!r.has_checkpoint_sec && !r.has_ready_port && !is_activity_due(p, latest, now))
 		return NULL;
 	r.has_job = r.has_attempt = true;
@@ -237,7 +258,7 @@ void run_progress_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena
 	     t && report->n_ended + report->n_steps < AGENT_REPORT_BATCH; t = t->next) {
 		if (!t->record->progress || !run_is_running(t->record) || t->discarded)
 			continue;
-		Mu__StepsReported *r = make_report(t, arena);
+		Mu__StepsReported *r = make_report(a, t, arena);
 
 		if (r)
 			report->steps[report->n_steps++] = r;
