@@ -37,7 +37,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'sacctmgr/sacctmgr_past.c', 'sacctmgr/sacctmgr_tree.c', 'sacctmgr/routing.c', 'sacctmgr/select.c', 'sacctmgr/setting_table.c', 'sacctmgr/settings.c',
     'scontrol/assoc_mgr.c', 'scontrol/dynamic_nodes.c', 'scontrol/job_outcome.c', 'scontrol/listpids.c', 'scontrol/local_steps.c', 'scontrol/power.c',
     'scontrol/licenses.c', 'scontrol/node_list.c', 'scontrol/reservation.c', 'scontrol/resize.c', 'scontrol/scontrol.c', 'scontrol/scontrol_common.c',
-    'scontrol/scontrol_job.c', 'scontrol/scontrol_ping.c', 'scontrol/show.c', 'scontrol/show_cluster.c',
+    'scontrol/release_restored.c', 'scontrol/scontrol_job.c', 'scontrol/scontrol_ping.c', 'scontrol/show.c', 'scontrol/show_cluster.c',
     'scontrol/show_config.c', 'scontrol/show_job.c', 'scontrol/show_node.c', 'scontrol/show_step.c',
     'scontrol/show_system.c', 'scontrol/update.c', 'scontrol/update_job.c', 'scontrol/update_parts.c', 'scontrol/update_step.c',
     'submit/environment.c', 'submit/het.c', 'submit/host_file.c', 'submit/script.c', 'submit/spec.c',

@@ -31,7 +31,7 @@ sched_src = files(
     'fault/released/v4_launch.c', 'fault/released/v5_drain.c', 'fault/released/v5_launch.c',
     'gres/gpu_shares.c', 'job/gpu_faults.c', 'node/gpu_fault_row.c', 'state/gpu_hold.c', 'state/gpu_drain.c', 'apply/gpu_update.c',
     'import/import.c',
-    'backfill/services.c', 'job/evolve_service.c', 'job/service_request.c', 'job/replica_end.c', 'state/service.c',
+    'backfill/services.c', 'job/evolve_service.c', 'job/service_request.c', 'job/replica_end.c', 'job/restore_hold.c', 'state/service.c',
     'job/state_changes.c',
     'trace/facts.c', 'trace/gpus.c', 'trace/nodes.c', 'trace/queue.c', 'trace/replay.c', 'trace/victims.c',
     'job/time_limit.c', 'job/reported_result.c', 'job/run_outcome.c', 'apply/evolve_end.c', 'released/attempt_ended.c',

@@ -413,7 +413,7 @@ static const struct verb {
     {"delete", 1, 0, MANY, scontrol_delete, "KEY=VALUE", "remove a PartitionName= or ReservationName="},
     {"hold", 4, 1, MANY, scontrol_jobs, "JOBS", "keep pending jobs from starting"},
     {"uhold", 5, 1, MANY, scontrol_jobs, "JOBS", "place a hold that the owner can release"},
-    {"release", 3, 1, MANY, scontrol_jobs, "JOBS", "release held jobs"},
+    {"release", 3, 1, MANY, scontrol_jobs, "JOBS|restored", "release held jobs, or those held by a restore"},
     {"requeue", 3, 1, MANY, scontrol_jobs, "JOBS", "return batch jobs to the queue"},
     {"requeuehold", 8, 1, MANY, scontrol_jobs, "JOBS", "requeue and hold batch jobs"},
     {"suspend", 2, 1, MANY, scontrol_jobs, "JOBS", "pause running jobs"},

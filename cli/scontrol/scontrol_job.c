@@ -21,10 +21,12 @@
 #include "cli/client/safe_text.h"
 #include "cli/format/sluid.h"
 #include "cli/scontrol/job_outcome.h"
+#include "cli/scontrol/release_restored.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
+#include "proto/value/restore_hold.h"
 #include "proto/value/states.h"
 
 int scontrol_ids(struct scontrol *s, char **words, size_t count, struct cli_job_id **ret, size_t *ret_count,
@@ -211,6 +213,8 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 	size_t n_some = 0;
 	int rc = 0;
 
+	if (count == 1 && strcmp(verb, "release") == 0 && strcasecmp(words[0], MU_RESTORE_RELEASE_WORD) == 0)
+		return scontrol_release_restored(s->cli);
 	bool special = count && strncmp(verb, "requeue", 7) == 0 && strncasecmp(words[0], "State=", 6) == 0;
 	if (special && strcasecmp(words[0] + 6, "SpecialExit") != 0 &&
 	    strcasecmp(words[0] + 6, "SPECIAL_EXIT") != 0) {

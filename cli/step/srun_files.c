@@ -82,7 +82,7 @@ int srun_files_open(struct srun *s, struct mu_err *err)
 	const ProtobufCBinaryData name[] = {g->std_in, g->std_out,
 					    cli_args_has(s->args, OPT_error) ? g->std_err : g->std_out};
 	int *const to[] = {&s->input, &s->sink[0].file, &s->sink[1].file};
-	const int writing = O_WRONLY | O_CREAT | O_APPEND | (s->append ? 0 : O_TRUNC);
+	const int writing = O_WRONLY | O_CREAT | O_APPEND | (s->append || g->open_append ? 0 : O_TRUNC);
 
 	for (int k = 0; k < 3; k++) {
 		if (!name[k].len)

@@ -260,7 +260,8 @@ static void put_program(struct agent *a, Mu__StepOrder *o, const struct agent_pl
 	o->has_wait_for_children = o->wait_for_children = ask->wait_for_children;
 	o->has_multi_prog = ask->has_multi_prog;
 	o->multi_prog = ask->multi_prog;
-	o->open_append = ask->open_append;
+	bool appends_by_default = p->t->order->continues_output || a->config->job_file_append;
+	o->open_append = ask->has_open_append ? ask->open_append : appends_by_default;
 	o->has_keeps_nvidia_variable = true;
 	o->keeps_nvidia_variable = !words.nvidia_variable;
 	o->submit_line = ask->submit_line;
@@ -407,6 +408,7 @@ static Mu__StepGranted *describe_grant(const struct agent *a, const struct agent
 	m.has_std_in = path_for_srun(p, o, &p->ask->std_in, &m.std_in);
 	m.has_std_out = path_for_srun(p, o, &p->ask->std_out, &m.std_out);
 	m.has_std_err = path_for_srun(p, o, &p->ask->std_err, &m.std_err);
+	m.has_open_append = m.open_append = o->open_append;
 	m.has_kill_on_bad_exit = m.has_wait_sec = 1;
 	m.kill_on_bad_exit = kills_on_bad_exit(a, p->ask);
 	put_constant_flags(&m);

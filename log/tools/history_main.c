@@ -30,6 +30,7 @@
 #include "log/tools/whatif/whatif.h"
 #include "log/os/diag.h"
 #include "log/shared/state_dir.h"
+#include "proto/value/restore_hold.h"
 #include "proto/config/conf.h"
 #include "proto/value/units.h"
 #include "proto/schema/version.h"
@@ -364,7 +365,7 @@ static int recover(const struct args *a, const Mu__Config *conf)
 	printf("controller %s is now a single-controller cluster; changes stored only on the other "
 	       "controllers are lost\n"
 	       "start its musterd and add replacements with `muster controller join`; the old controllers are "
-	       "excluded\n",
+	       "excluded\n" MU_RESTORE_HOLD_ADVICE,
 	       name);
 	return 0;
 }

@@ -258,10 +258,20 @@ static Mu__RunRules *all_run_rules(struct mu_arena *arena)
 	return rules;
 }
 
+/* Whether the output files may hold what another run has written. The replicas of a service are its runs. */
+static bool may_have_output(const struct sch_job *j, const Mu__JobSpec *spec)
+{
+	return j->attempt > j->run_base + 1 || spec->slurm_restarts || j->was_restored || sch__rare(j)->replica;
+}
+
 static void job_part(const struct sch_state *st, const struct sch_job *j, Mu__AttemptOrder *o,
 		     struct mu_arena *arena)
 {
 	o->spec = sch__spec_open(j->spec, arena);
+	if (!o->spec->has_open_append && may_have_output(j, o->spec)) {
+		SCH_SET(o->spec, open_append, true);
+		SCH_SET(o, continues_output, true);
+	}
 	o->rules = all_run_rules(arena);
 	SCH_SET(o, uid, j->who->uid);
 	SCH_SET(o, gid, j->who->gid);

@@ -83,7 +83,7 @@ bool sch__was_reclaimed_with_checkpoint(const struct sch_state *st, const struct
 	       sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE);
 }
 
-/* If WANTED, and after a reclaim, the next run appends to the job's output, and begins with a line about this one's end. */
+/* If WANTED, and after a reclaim, the next run's output begins with a line about this one's end. */
 static void set_restart_cause(struct sch_ev *ev, struct sch_job *j, bool wanted)
 {
 	struct sch_run *run = j->run;

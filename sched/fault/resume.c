@@ -109,8 +109,6 @@ void sch__resume_order(const struct sch_state *st, const struct sch_job *j, Mu__
 {
 	SCH_SET(order, check_after_failure, sch__resume_wanted(st, j));
 	order->restart_cause = (char *)sch__text(j->run->recovery.restart_cause);
-	if (order->restart_cause && !order->spec->has_open_append)
-		SCH_SET(order->spec, open_append, true);
 	/* The node needs the retries that are left, for its mail. */
 	uint32_t used = j->run->recovery.retries_used;
 

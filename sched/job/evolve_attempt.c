@@ -9,6 +9,7 @@
 #include "sched/state/topology.h"
 #include "sched/job/mail.h"
 #include "sched/job/preempt.h"
+#include "sched/restore_hold.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -425,6 +426,12 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 		sch__requeue_apply(ev, j, &plan);
 	}
 	j->hold_after = false;
+	if (!j->priority) /* Another hold takes its place. */
+		j->held_after_restore = false;
+	if (j->held_after_restore) {
+		sch__job_hold(st, j, true, REASON_JobHeldAdmin, SCH_RESTORE_HOLD_DETAIL);
+		sch__resume_give_up(st, j);
+	}
 	sch__queue_in(st, j);
 	sch__due_set(st, j);
 }

@@ -23,6 +23,7 @@
 #include "sched/policy/priority.h"
 #include "sched/record/signals.h"
 #include "sched/recurring/crontab.h"
+#include "sched/restore_hold.h"
 #include "sched/state/account.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/array.h"
@@ -128,7 +129,8 @@ void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, 
 void sch__waiting_reason(struct sch_ev *ev, struct sch_job *j)
 {
 	if (j->priority == 0)
-		sch__reason(ev->st, j, j->held_by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser, NULL);
+		sch__reason(ev->st, j, j->held_by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser,
+			    j->held_after_restore ? SCH_RESTORE_HOLD_DETAIL : NULL);
 	else if (sch__depend(j) != SCH_DEPEND_MET)
 		sch__reason(ev->st, j,
 			    sch__depend(j) == SCH_DEPEND_OPEN ? REASON_Dependency
@@ -424,7 +426,7 @@ static void act_signal(struct sch_ev *ev, struct sch_job *j)
 static int check_hold(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 {
 	const Mu__JobHold *h = ev->event->job_hold;
-	if (!sch__may_stop(ev->st, ev->author, j))
+	if (!sch__may_stop(ev->st, ev->author, j) || (h->after_restore && !ev->author->operator_))
 		return sch__refuse(err, MU_EPERM);
 	if (mu_job_state_ended(j->state))
 		return sch__refuse(err, MU_EALREADYDONE);
@@ -456,9 +458,32 @@ void sch__job_rank(struct sch_ev *ev, struct sch_job *j, uint32_t priority, bool
 	sch__queue_in(st, j);
 }
 
+static void hold_after_restore(struct sch_ev *ev, struct sch_job *j)
+{
+	j->was_restored = true;
+	sch__touch(ev->st, &j->rec);
+	if (!j->priority || j->hold_after)
+		return;
+	j->held_after_restore = true;
+	if (j->state == JOB_PENDING)
+		sch__job_rank(ev, j, 0, true);
+}
+
 static void act_hold(struct sch_ev *ev, struct sch_job *j)
 {
 	const Mu__JobHold *h = ev->event->job_hold;
+	bool after_restore = h->after_restore && sch__since(ev->st, SCH_LEVEL_RESTORE_HOLD);
+	bool had_mark = j->held_after_restore;
+	if (after_restore && !h->release) {
+		hold_after_restore(ev, j);
+		return;
+	}
+	if (had_mark) {
+		j->held_after_restore = false;
+		sch__touch(ev->st, &j->rec);
+	}
+	if (after_restore && (!had_mark || j->state != JOB_PENDING))
+		return;
 	Mu__JobSpec spec = *sch__spec_open(j->spec, ev->arena);
 	if (!h->release) {
 		sch__job_rank(ev, j, 0, ev->author->operator_ ? h->by_admin : j->held_by_admin);
@@ -479,7 +504,7 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 	if (j->run)
 		j->run->system_requeues = j->run->quick_requeues = 0;
 	sch__job_rank(ev, j, sch__priority(ev->st, j, &spec, false), false);
-	if (h->lost_access && j->state == JOB_PENDING && sch__cron_recurs(ev->st, j))
+	if ((h->lost_access || had_mark) && j->state == JOB_PENDING && sch__cron_recurs(ev->st, j))
 		sch__cron_plan_again(ev, j); /* The runs that it has missed are not made up for. */
 }
 
@@ -552,6 +577,7 @@ static void act_requeue(struct sch_ev *ev, struct sch_job *j)
 	if (ended)
 		sch__interim_save(ev, &j->rec);
 	j->special_exit = special;
+	j->held_after_restore = false;
 	/* Only operators suspend jobs, and the owner must not get round that. */
 	if (j->state == JOB_SUSPENDED && sch__since(ev->st, SCH_LEVEL_STEP_ENDS))
 		sch__job_rank(ev, j, 0, true);
@@ -757,8 +783,10 @@ static void forget_resv(struct sch_ev *ev, struct sch_job *j, const char *name, 
 	sch__touch(st, &j->rec);
 	if (!waits)
 		return;
-	if (!out && hold)
+	if (!out && hold) {
+		j->held_after_restore = false;
 		sch__job_hold(st, j, true, REASON_ReservationDeleted, NULL);
+	}
 	sch__queue_in(st, j);
 }
 

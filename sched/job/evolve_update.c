@@ -590,6 +590,8 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	if (c->asked->accrue_again && j->eligible_usec && j->eligible_usec < ev->now)
 		rank = true;
 	sch__queue_out(st, j);
+	if (s->has_priority || s->has_hold)
+		j->held_after_restore = false;
 	if (s->has_begin_usec || c->asked->begin_now)
 		sch__set_eligible(st, j, !c->asked->begin_now && s->begin_usec > ev->now ? s->begin_usec : ev->now);
 	sch__due_clear(st, j);

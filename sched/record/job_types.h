@@ -239,6 +239,7 @@ struct sch_job {
 	struct mu_runs *tasks;	 /* several tasks of it; NULL: one */
 	uint8_t state, reason, end_state, launch_failures, job_key_len;
 	bool held_by_admin : 1, has_canceller : 1, requeue_after : 1, hold_after : 1;
+	bool held_after_restore : 1, was_restored : 1;
 	bool queued : 1;	/* in the queues of its partitions */
 	bool exclusive : 1;	/* holds its nodes whole */
 	bool limit_given : 1;	/* the spec names a time limit */

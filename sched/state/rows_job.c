@@ -222,6 +222,8 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	SCH_SET(row, end_pos, j->end_pos);
 	SCH_SET(row, requeue_after, j->requeue_after);
 	SCH_SET(row, hold_after, j->hold_after);
+	row->has_held_after_restore = row->held_after_restore = j->held_after_restore;
+	row->has_was_restored = row->was_restored = j->was_restored;
 	SCH_SET(row, launch_failures, j->launch_failures);
 	SCH_SET(row, het_job, j->het_first);
 	SCH_SET(row, het_offset, j->het_offset);
@@ -509,6 +511,8 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	j->end_pos = row->end_pos;
 	j->requeue_after = row->requeue_after;
 	j->hold_after = row->hold_after;
+	j->held_after_restore = row->held_after_restore;
+	j->was_restored = row->was_restored;
 	j->launch_failures = (uint8_t)row->launch_failures;
 	j->het_first = row->het_job;
 	j->het_offset = row->het_offset;

@@ -188,6 +188,7 @@ ROWS = [
     change("scrontab -u {owner} -r"),
     change("strigger --set --jobid {job} --fini --program /bin/true"),
     change("scontrol hold {pending}"),
+    Row("scontrol release restored"),
     change("scontrol reboot ALL"),
     change("scontrol cancel_reboot ALL"),
     change("scontrol power up ALL"),

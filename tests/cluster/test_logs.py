@@ -33,7 +33,7 @@ def mailbox(t):
 def test_logs_follow(t):
     """It waits for a pending task, and follows it through a restart that truncates the file."""
     c = t.cluster(controllers=1, nodes=1, settings=QUICK)
-    job = c.sbatch("-H", "-a", "3-4", "-o", "out.%a", c.script(RUNS), user=USER)
+    job = c.sbatch("-H", "-a", "3-4", "-o", "out.%a", "--open-mode=truncate", c.script(RUNS), user=USER)
     task = "%d_3" % job
     c.run("muster", "logs", task, user=USER).refused("has not started")
     c.run("muster", "logs", job, user=USER).refused("has not started")

@@ -177,7 +177,7 @@ def test_page_day(t):
     b.wait_for("h1", "My jobs")
     equal((b.texts("#user"), b.driver.current_url), ([USER], url + "/#/jobs"), "where the link leads")
     check_texts(b)
-    job = follow_across_requeue(b, c, "-w", "n1")
+    job = follow_across_requeue(b, c, "-w", "n1", "--open-mode=truncate")
     check_layout(b, "running-output")
     check_page_before_why(b, job)
     check_long_output(b, c)
@@ -276,7 +276,7 @@ def test_page_provider(t):
     equal(b.driver.current_url, url + "/#/jobs?search=train", "the address after the login")
 
     in_new_tab(b, url)
-    job = follow_across_requeue(b, c, "-w", "n1", "--open-mode=append")
+    job = follow_across_requeue(b, c, "-w", "n1")
     make_administrator(b, c)
     drain_and_resume(b, c)
     wait_until("two renewals", 120, lambda: log.read_text().count("granted refresh_token") >= 2)

@@ -186,12 +186,17 @@ def new_cluster(site, section):
     site.first_job = None
 
 
-@procedure("Lost quorum")
-def lost_quorum(site, section):
+@procedure("Lost quorum", "After a restore or recovery")
+def lost_quorum(site, section, afterwards):
+    site["n1"].run("sbatch --begin=now+1day --wrap true", user="ann").ok()
     site.lose("head2", "head3")
     site.wait_output("head1", "scontrol ping", "no quorum")
     site.type("head1", *section.blocks[0])
     site.add("head2", "head3")
+    show, release = afterwards.blocks[0]
+    check("held after a restore" in site.type("head1", show), "the queued job is not held")
+    site.type("head1", release)
+    check("BeginTime" in site.type("head1", show), "the queued job is not released")
 
 
 @procedure("No other controller can help", "Lost quorum", listed=["head1"], joined=())

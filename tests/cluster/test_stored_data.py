@@ -97,10 +97,10 @@ def test_release_fixture_0_7(t: Test) -> None:
     def new_replicas() -> list[dict]:
         service, = json.loads(c.run("muster", "services", "llm", "--json", user=USER).ok().out)["services"]
         newest_stored_job = max(map(int, expected["results"]))
-        return [replica for replica in service["replicas"] if replica["address"] and replica["job_id"] > newest_stored_job]
+        return [replica for replica in service["replicas"] if replica["state"] == "RUNNING" and replica["job_id"] > newest_stored_job]
 
     replica, = wait_until("a new replica", 60, new_replicas)
-    equal(release_data.service_addresses(c), ["127.0.0.1:8000"], "the addresses of the service")
+    equal(replica["address"], "", "the address of a replica whose script starts no server")
     shown = c.run("scontrol", "-d", "show", "job", replica["job_id"]).ok().out
     check("(IDX:0)" in shown, "the replica does not have the GPU that is in service: %s", shown)
     c.run("scancel", "--name=llm", user=USER).ok()
@@ -117,6 +117,9 @@ def test_restore_beside_a_released_spool(t: Test) -> None:
     c.start("c1")
     wait_upgraded(c)
     start_agent(c, "n1")
+    wait_until("the hold", 60, lambda: "held after a restore" in c.run("squeue", "-h", "-n", "limited", "-o", "%r").ok().out)
+    c.run("scontrol", "release", "restored").ok()
+    wait_until("a cycle", 60, lambda: "Assoc" in c.run("squeue", "-h", "-n", "limited", "-o", "%r").ok().out)
     release_data.release_pending(c)
     check_results(c, expected["results"])
     c.run("sacctmgr", "-i", "add", "user", "root", "Account=physics").ok()

@@ -2,6 +2,7 @@
 #include "log/ctld/runtime/ctld.h"
 
 #include "log/ctld/commit/decide.h"
+#include "log/ctld/commit/id_skip.h"
 #include "log/ctld/commit/long_slice.h"
 #include "log/ctld/commit/own_event.h"
 #include "log/ctld/commit/pass.h"
@@ -9,6 +10,7 @@
 #include "log/ctld/commit/split.h"
 #include "log/ctld/metrics/endpoint.h"
 #include "log/ctld/runtime/clock.h"
+#include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/post.h"
 #include "log/os/diag.h"
 #include "proto/config/keys.h"
@@ -114,7 +116,7 @@ void ctl_decide(struct ctl *c)
 		return;
 	if (ctl_long_slice_is_running() || c->awaited_batches || should_wait_for_time(c))
 		return;
-	if (ctl_split_is_under_way())
+	if (ctl_split_is_under_way() || ctl_id_skip_is_due() || ctl_generation_awaits_witness(c))
 		return;
 	static uint64_t put_off_in;
 	if (ctl_should_put_off(c, &put_off_in) || decide_on_core_thread(c, SCH_SHORT_SLICE_STEPS))

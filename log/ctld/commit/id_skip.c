@@ -11,6 +11,7 @@
 
 #include "log/client/key_archive.h"
 #include "log/ctld/commit/own_event.h"
+#include "log/ctld/commit/restore_hold.h"
 #include "log/ctld/runtime/generation.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
@@ -29,6 +30,9 @@ static struct {
 	int64_t lost_since_usec; /* 0: no skip is due */
 	int mark_fd;		 /* or a negative errno */
 	uint64_t term, serial;	 /* of the proposed event; 0: none */
+	uint64_t new_from_pos;	 /* jobs that are submitted from here on have no lost runs; 0: unknown */
+	uint32_t next_id;	 /* of the proposed event */
+	bool follows_holds;	 /* the proposed event comes after the holds, and so shows that they are applied */
 } skip = {.mark_fd = -1};
 
 void ctl_id_skip_open(const struct ctl *c)
@@ -80,14 +84,11 @@ static uint32_t first_unused_id(const struct sch_state *st, struct counter then)
 	return then.next_id + (uint32_t)MIN(MARGIN_IDS + lost_usec / USEC_PER_ID, left / 2);
 }
 
-/* An import without records only moves the counter. */
-static void propose(struct ctl *c)
+static uint32_t choose_next_id(const struct ctl *c)
 {
 	const Mu__ClusterRow *cluster = sch_cluster(c->st);
 	uint32_t next_id =
 	    first_unused_id(c->st, (struct counter){cluster->next_job_id, skip.lost_since_usec});
-	Mu__JobsImported import = MU__JOBS_IMPORTED__INIT;
-	Mu__Event event = MU__EVENT__INIT;
 	struct counter mark = read_mark();
 
 	if (mark.time_usec >= skip.lost_since_usec)
@@ -99,35 +100,63 @@ static void propose(struct ctl *c)
 		diag_info("Cannot write %s/%s: %s. If you restore this state again, raise FirstJobId above "
 			  "all IDs in use.",
 			  mu_conf_MusterKeyDir(c->conf), KEY_ARCHIVE_SKIP_MARK, strerror(-rc));
+	diag_info("Job IDs continue at %u, because lost jobs may have had those from %u on.", next_id,
+		  cluster->next_job_id);
+	return next_id;
+}
+
+/* An import without records only moves the counter. */
+static void propose(struct ctl *c)
+{
+	Mu__JobsImported import = MU__JOBS_IMPORTED__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+
+	if (!skip.new_from_pos)
+		skip.new_from_pos = sch_pos(c->st) + 1;
+	if (!skip.next_id)
+		skip.next_id = choose_next_id(c);
+	skip.follows_holds = ctl_restore_hold_is_possible(c);
+	if (skip.follows_holds)
+		ctl_restore_hold_propose(c, skip.new_from_pos);
 	skip.term = c->term;
-	skip.serial = cluster->imports + 1;
+	skip.serial = sch_cluster(c->st)->imports + 1;
 	import.has_serial = import.has_next_job_id = true;
 	import.serial = skip.serial;
-	import.next_job_id = next_id;
+	import.next_job_id = skip.next_id;
 	event.kind_case = MU__EVENT__KIND_JOBS_IMPORTED;
 	event.jobs_imported = &import;
 	ctl_propose_own(c, &event);
-	diag_info("Job IDs continue at %u, because lost jobs may have had those from %u on.", next_id,
-		  cluster->next_job_id);
 }
 
 static void finish(const struct ctl *c)
 {
 	state_note_remove(c->state_dir, STATE_IDS_LOST);
 	skip.lost_since_usec = 0;
-	skip.term = skip.serial = 0;
+	skip.term = skip.serial = skip.new_from_pos = 0;
+	skip.next_id = 0;
+	skip.follows_holds = false;
+}
+
+bool ctl_id_skip_is_due(void)
+{
+	if (!skip.lost_since_usec)
+		skip.lost_since_usec = ctl_generation_take_reverted_usec(&skip.new_from_pos);
+	return skip.lost_since_usec != 0;
+}
+
+bool ctl_id_skip_awaits_holds(const struct ctl *c)
+{
+	return skip.follows_holds && sch_cluster(c->st)->imports < skip.serial;
 }
 
 void ctl_id_skip_housekeeping(struct ctl *c)
 {
-	if (!skip.lost_since_usec)
-		skip.lost_since_usec = ctl_generation_take_reverted_usec();
-	if (!skip.lost_since_usec)
+	if (!ctl_id_skip_is_due())
 		return;
-	if (skip.serial && sch_cluster(c->st)->imports >= skip.serial) {
+	bool is_applied = skip.serial && sch_cluster(c->st)->imports >= skip.serial;
+
+	if (is_applied && skip.follows_holds)
 		finish(c);
-		return;
-	}
-	if (c->leader_ready && skip.term != c->term)
+	else if (c->leader_ready && (is_applied ? ctl_restore_hold_is_possible(c) : skip.term != c->term))
 		propose(c);
 }

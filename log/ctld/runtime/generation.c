@@ -13,7 +13,7 @@
 #include "log/raft/identity.h"
 #include "log/shared/state_dir.h"
 
-enum { CLUSTER_ID_MAX = 64, REPORT_MSEC = 15000 };
+enum { CLUSTER_ID_MAX = 64, REPORT_MSEC = 15000, WITNESS_MSEC = 5000 };
 
 static struct {
 	_Atomic uint64_t generation; /* once it is set, the next three do not change */
@@ -23,6 +23,8 @@ static struct {
 	uint64_t
 	    alone_from_pos; /* no other process can have reported this position or a later one; 0: unknown */
 	int64_t reverted_usec;
+	uint64_t reverted_pos;
+	int64_t witness_until_msec;
 	bool was_elected;
 	_Atomic bool has_had_leader;
 	int64_t superseded_msec, old_agent_msec;
@@ -64,9 +66,21 @@ static bool is_alone(const struct ctl *c)
 
 void ctl_generation_elected(struct ctl *c, uint64_t pos)
 {
-	if (!own.was_elected && is_alone(c))
+	if (!own.was_elected && is_alone(c)) {
 		own.alone_from_pos = pos;
+		own.witness_until_msec = ctl_mono_msec() + WITNESS_MSEC;
+	}
 	own.was_elected = true;
+}
+
+bool ctl_generation_awaits_witness(const struct ctl *c)
+{
+	struct sch_silence nodes;
+
+	if (ctl_mono_msec() >= own.witness_until_msec)
+		return false;
+	sch_node_silence(c->st, &nodes);
+	return nodes.silent < nodes.watched;
 }
 
 bool ctl_generation_has_had_leader(void)
@@ -99,10 +113,12 @@ static bool is_other_cluster(const Mu__LogPosition *seen)
 		memcmp(seen->cluster_id.data, own.cluster_id, own.cluster_id_len) != 0);
 }
 
-int64_t ctl_generation_take_reverted_usec(void)
+int64_t ctl_generation_take_reverted_usec(uint64_t *ret_pos)
 {
 	int64_t usec = own.reverted_usec;
 
+	if (usec)
+		*ret_pos = own.reverted_pos;
 	own.reverted_usec = 0;
 	return usec;
 }
@@ -123,6 +139,7 @@ static void note_ids_lost(const struct ctl *c)
 	struct mu_err err = {0};
 	char text[32];
 
+	own.reverted_pos = own.alone_from_pos;
 	own.reverted_usec = time_of_entry(c, own.alone_from_pos - 1);
 	(void)snprintf(text, sizeof text, "%" PRId64 "\n", own.reverted_usec);
 	if (state_note_write(c->state_dir, STATE_IDS_LOST, text, &err))
@@ -179,6 +196,7 @@ enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *
 	}
 	if (!node || !own.generation)
 		return CTL_GENERATION_SAME;
+	own.witness_until_msec = 0;
 	if (!seen) {
 		check_old_agent(c, req);
 		return CTL_GENERATION_SAME;

@@ -18,8 +18,11 @@ enum ctl_generation_verdict {
 /* This controller leads, and POS is its first entry. */
 void ctl_generation_elected(struct ctl *c, uint64_t pos);
 void ctl_generation_housekeeping(struct ctl *c);
-/* If this controller has found that its directory is an old copy, returns the time of that copy, once. Otherwise 0. */
-int64_t ctl_generation_take_reverted_usec(void);
+/* If this controller has found that its directory is an old copy, returns the time of that copy, once, with the first
+ * position after it. Otherwise 0. */
+int64_t ctl_generation_take_reverted_usec(uint64_t *ret_pos);
+/* Only a node can show that to a cluster's only controller. True from its start until one reports, for a few seconds at most. */
+bool ctl_generation_awaits_witness(const struct ctl *c);
 /* With CTL_GENERATION_REFUSE, RET_REFUSAL is the reply to REQ. */
 enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *req, Mu__Reply *ret_refusal);
 /* The value of Reply.origin, or NULL while this is no member of a cluster. Any thread. */

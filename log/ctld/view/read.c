@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "log/ctld/commit/id_skip.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
@@ -536,7 +537,7 @@ static void ask_position(struct ctl *c)
 {
 	struct ctl_readers *rs = c->readers;
 
-	if (!rs->wanting || rs->in_flight)
+	if (!rs->wanting || rs->in_flight || ctl_id_skip_awaits_holds(c))
 		return;
 	if (c->role == LOG_LEADER && c->leader_ready && log_replica_lease(c->replica)) {
 		struct ctl_req *list = rs->wanting;

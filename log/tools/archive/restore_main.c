@@ -22,6 +22,7 @@
 #include "log/shared/setup.h"
 #include "log/shared/state_dir.h"
 #include "log/tools/archive/salvage.h"
+#include "proto/value/restore_hold.h"
 #include "query/check/check.h"
 
 static const char USAGE[] =
@@ -256,7 +257,7 @@ static int restore(const char *backup, const char *dir, const char *name, const 
 		code = copy_token_key(conf, value_of(text, "controller", arena), dir, arena, err);
 	if (!code)
 		printf("%s contains cluster %s at position %s with digest %s, and the later log entries\n"
-		       "start musterd %s on it; add other controllers with `muster controller join`\n",
+		       "start musterd %s on it; add other controllers with `muster controller join`\n" MU_RESTORE_HOLD_ADVICE,
 		       dir, value_of(text, "cluster", arena), value_of(text, "position", arena),
 		       value_of(text, "digest", arena), name);
 	return code;

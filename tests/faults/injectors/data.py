@@ -57,6 +57,10 @@ def newest_segment(bed, name):
     return next(path for path in sorted(bed.state(name).glob("raft/raft/[0o]*-*"), reverse=True) if used_bytes(path) > 64)
 
 
+def release_restored(bed):
+    bed.insist("scontrol", "release", "restored")
+
+
 def flip_log_bit(bed, fault):
     """A bit flips in the Raft log. A controller without peers may ask its operator to recover it."""
     errors = bed.root / "log" / (fault.target + ".err")
@@ -79,6 +83,7 @@ def flip_log_bit(bed, fault):
                     bed.insist(*words, "--discard-damaged-history")
                     bed.has_all_events = False
                     forget_since(bed, complete, ended)
+            release_restored(bed)
     yield
 
 

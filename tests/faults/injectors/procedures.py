@@ -6,7 +6,7 @@ import inject
 from harness import local
 
 from ..records import now
-from .data import empty, ended_runs, forget_since
+from .data import empty, ended_runs, forget_since, release_restored
 from .hosts import down, end_daemons
 
 
@@ -65,6 +65,7 @@ def restore(bed, fault):
     forget_since(bed, taken, ended)
     bed.start(fault.target)
     add_controllers(bed, fault.targets[1:])
+    release_restored(bed)
 
 
 def recover(bed, fault):
@@ -79,6 +80,7 @@ def recover(bed, fault):
         bed.insist("muster", "controller", "recover", bed.state(fault.target), "--i-have-lost-the-others")
         forget_since(bed, complete, ended)
     add_controllers(bed, fault.targets[1:])
+    release_restored(bed)
 
 
 def replace(bed, fault):
