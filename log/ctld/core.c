@@ -243,6 +243,14 @@ static void on_role(void *arg, enum log_role role, uint64_t term, uint64_t leade
 		keep_time(c);
 }
 
+static void follow_up_restore(struct ctl *c)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+
+	if (ctl_id_skip_is_due())
+		ctl_id_skip_housekeeping(c, c->leader_ready && !ctl_upgrade_status(c, &arena)->undecided);
+}
+
 /* Our LeaderElected of this term is committed, so all earlier entries are folded: we may admit over State. */
 void ctl_elected(struct ctl *c, uint64_t pos)
 {
@@ -257,7 +265,7 @@ void ctl_elected(struct ctl *c, uint64_t pos)
 		return;
 	c->leader_ready = true;
 	ctl_generation_elected(c, pos);
-	ctl_id_skip_housekeeping(c);
+	follow_up_restore(c);
 	ctl_notes_elected(c);
 	diag_info("Controller %s is ready to lead at position %llu.", c->opt.name, (unsigned long long)pos);
 }
@@ -420,7 +428,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_clock_housekeeping(c);
 	ctl_member_housekeeping(c);
 	ctl_generation_housekeeping(c);
-	ctl_id_skip_housekeeping(c);
+	follow_up_restore(c);
 	ctl_disk_housekeeping(c);
 	ctl_drain_health_check(c->leader_ready ? c->st : NULL);
 	ctl_heap_housekeeping(c->st);

@@ -194,11 +194,12 @@ static bool check_port(const struct agent *a, struct agent_attempt *t, int64_t n
 	t->progress->port_again_boot_usec = now + PORT_CHECK_EVERY_USEC;
 	if (t->steps_live && t->progress->refused_port != port) {
 		t->progress->refused_port = port;
-		agent_tell_job(t, mu_arena_printf(&t->arena,
-						  MU_PROGRESS_VARIABLE
-						  ": \"ready %u\" waits until this job, and nothing else, listens "
-						  "on that port; start the server, or choose a free port",
-						  port));
+		agent_tell_job(
+		    t, mu_arena_printf(&t->arena,
+				       MU_PROGRESS_VARIABLE
+				       ": \"ready %u\" waits until this job, and nothing else, listens "
+				       "on that port; start the server, or choose a free port",
+				       port));
 	}
 	return false;
 }

@@ -32,7 +32,7 @@ static struct {
 	uint64_t term, serial;	 /* of the proposed event; 0: none */
 	uint64_t new_from_pos;	 /* jobs that are submitted from here on have no lost runs; 0: unknown */
 	uint32_t next_id;	 /* of the proposed event */
-	bool follows_holds;	 /* the proposed event comes after the holds, and so shows that they are applied */
+	bool follows_holds;	 /* the holds precede the proposed event */
 } skip = {.mark_fd = -1};
 
 void ctl_id_skip_open(const struct ctl *c)
@@ -106,7 +106,7 @@ static uint32_t choose_next_id(const struct ctl *c)
 }
 
 /* An import without records only moves the counter. */
-static void propose(struct ctl *c)
+static void propose(struct ctl *c, bool with_holds)
 {
 	Mu__JobsImported import = MU__JOBS_IMPORTED__INIT;
 	Mu__Event event = MU__EVENT__INIT;
@@ -115,8 +115,8 @@ static void propose(struct ctl *c)
 		skip.new_from_pos = sch_pos(c->st) + 1;
 	if (!skip.next_id)
 		skip.next_id = choose_next_id(c);
-	skip.follows_holds = ctl_restore_hold_is_possible(c);
-	if (skip.follows_holds)
+	skip.follows_holds = with_holds;
+	if (with_holds)
 		ctl_restore_hold_propose(c, skip.new_from_pos);
 	skip.term = c->term;
 	skip.serial = sch_cluster(c->st)->imports + 1;
@@ -149,14 +149,12 @@ bool ctl_id_skip_awaits_holds(const struct ctl *c)
 	return skip.follows_holds && sch_cluster(c->st)->imports < skip.serial;
 }
 
-void ctl_id_skip_housekeeping(struct ctl *c)
+void ctl_id_skip_housekeeping(struct ctl *c, bool version_is_settled)
 {
-	if (!ctl_id_skip_is_due())
-		return;
 	bool is_applied = skip.serial && sch_cluster(c->st)->imports >= skip.serial;
 
 	if (is_applied && skip.follows_holds)
 		finish(c);
-	else if (c->leader_ready && (is_applied ? ctl_restore_hold_is_possible(c) : skip.term != c->term))
-		propose(c);
+	else if (c->leader_ready && (is_applied ? version_is_settled : skip.term != c->term))
+		propose(c, version_is_settled);
 }

@@ -16,7 +16,8 @@ void ctl_id_skip_open(const struct ctl *c);
 bool ctl_id_skip_is_due(void);
 /* True from the proposal of the holds until they are applied. A query would miss them meanwhile. */
 bool ctl_id_skip_awaits_holds(const struct ctl *c);
-/* Proposes a skip that is due, and removes the note once it is applied. A new leader calls this before it admits a request. */
-void ctl_id_skip_housekeeping(struct ctl *c);
+/* Proposes the skip, which must be due, and removes the note once it is applied. A new leader calls this before it admits a request.
+ * The holds wait while the feature version is about to rise, because they would lose their mark. */
+void ctl_id_skip_housekeeping(struct ctl *c, bool version_is_settled);
 
 #endif

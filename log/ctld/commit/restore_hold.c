@@ -2,18 +2,10 @@
 #include "log/ctld/commit/restore_hold.h"
 
 #include "log/ctld/commit/own_event.h"
-#include "log/ctld/policy/upgrade.h"
 #include "log/os/diag.h"
 #include "proto/value/restore_hold.h"
 #include "sched/bounds.h"
 #include "sched/restore_hold.h"
-
-bool ctl_restore_hold_is_possible(struct ctl *c)
-{
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-
-	return !ctl_upgrade_status(c, &arena)->undecided;
-}
 
 void ctl_restore_hold_propose(struct ctl *c, uint64_t before_pos)
 {

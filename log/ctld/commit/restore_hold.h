@@ -5,8 +5,6 @@
 
 #include "log/ctld/runtime/ctld.h"
 
-/* False while the feature version is about to rise, because the hold would lose its mark. For a leader that is ready. */
-bool ctl_restore_hold_is_possible(struct ctl *c);
 /* Proposes the hold on the unfinished jobs that were submitted before position BEFORE_POS. */
 void ctl_restore_hold_propose(struct ctl *c, uint64_t before_pos);
 
