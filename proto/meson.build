@@ -10,14 +10,14 @@ base_dep = declare_dependency(link_with: base_lib, dependencies: sodium_dep, inc
 subdir('schema')
 
 proto_lib = static_library('mu_proto', schema_src, files(
-    'value/array.c', 'value/cron.c', 'value/date.c', 'value/depend.c', 'value/depend_forms.c', 'value/export_list.c',
+    'value/array.c', 'value/cron.c', 'value/date.c', 'value/depend.c', 'value/depend_forms.c', 'value/export_list.c', 'value/export_mask.c',
     'value/het.c', 'value/hostlist.c', 'value/moment.c',
     'value/mpi_launchers.c', 'value/trace.c',
     'value/demo_gpus.c', 'value/gpu_usage.c', 'value/job_path.c', 'value/pattern.c', 'value/sharing.c', 'value/sluid.c',
     'value/gpu_condition.c', 'value/inherit.c', 'value/json.c', 'value/multiprog.c', 'value/options.c', 'value/run_cause.c', 'value/states.c',
     'value/limit_fields.c', 'value/run_xids.c', 'value/service.c', 'value/reservation_assoc.c',
     'schema/assign.c',
-    'value/spec_hints.c', 'value/tasks.c', 'value/token_text.c', 'value/tres.c', 'value/units.c', 'value/usage.c', 'value/why.c',
+    'value/spec_hints.c', 'value/tasks.c', 'value/tres.c', 'value/units.c', 'value/usage.c', 'value/why.c',
     'value/gpu_drain.c',
     'value/quota_use.c', 'value/why_factor.c', 'value/why_order.c', 'value/why_idle.c', 'value/why_obstacle.c', 'value/why_phrases.c', 'value/why_quota.c',
     'value/why_event.c', 'value/why_share.c', 'value/why_stall.c',

@@ -169,7 +169,7 @@ static void add_job_settings(struct settings *s, const Mu__JobRow *j, bool with_
 	MU_CLEANUP(mu_buf_free) struct mu_buf tasks = {0};
 	cli_job_tasks(j, &tasks);
 	settings_add(s, "ArrayTaskId", tasks.len ? (char *)tasks.data : NULL);
-	settings_add_message(s, j->spec, "time_limit_sec account qos partition priority requested qos_granted brief_env");
+	settings_add_message(s, j->spec, "time_limit_sec account qos partition priority requested qos_granted brief_env kept_script_hash");
 }
 
 static void add_config_settings(struct settings *s, const Mu__ConfigRow *row, bool compared)

@@ -20,6 +20,7 @@
 #include "log/entry/entry.h"
 #include "proto/schema/event.pb-c.h"
 #include "proto/schema/pb.h"
+#include "proto/value/export_mask.h"
 
 enum { TAIL_DEFAULT = 10 };
 
@@ -43,6 +44,8 @@ static void print_part(struct logview *v, uint64_t pos, uint32_t n, const struct
 	bool passed = part->kind & LOG_PART_PASSED;
 	if ((part->kind & ~LOG_PART_PASSED) == LOG_PART_EVENT)
 		event = mu_pb_unpack(&mu__event__descriptor, part->bytes.data, part->bytes.len, &arena);
+	if (event)
+		mu_export_mask_message(event, &arena);
 	if (v->json) {
 		struct mu_json j = {.out = &out};
 

@@ -16,6 +16,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/value/array.h"
+#include "proto/value/export_mask.h"
 #include "proto/value/tres.h"
 
 enum { SUBMIT_LINE_MAX = 16384, DEFAULT_UMASK = 022 };
@@ -191,7 +192,7 @@ static void set_state(const struct queue_job *j, char *const *field, const struc
 	s->comment = utf8(s->comment, arena);
 	s->admin_comment = utf8(j->admin_comment, arena);
 	s->submit_host = utf8(host ? host : field[FIELD_HOST], arena);
-	s->submit_line = utf8(source->line, arena);
+	s->submit_line = mu_export_mask_text(utf8(source->line, arena), MU_EXPORT_LINE, arena);
 }
 
 static int set_array(const struct queue_job *j, const char *details, Mu__JobSpec *s, struct mu_arena *arena,

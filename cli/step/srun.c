@@ -42,6 +42,7 @@
 #include "proto/base/text_file.h"
 #include "proto/layout/request.h"
 #include "proto/schema/bytes.h"
+#include "proto/value/export_mask.h"
 #include "proto/value/het.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/multiprog.h"
@@ -403,7 +404,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 		return rc;
 	mu_buf_str(&text, "srun");
 	for (int i = 0; i < argc && text.len < 8192; i++)
-		mu_buf_printf(&text, " %s", argv[i]);
+		mu_buf_printf(&text, " %s", mu_export_mask_word(i ? argv[i - 1] : NULL, argv[i], &s->cli->arena));
 	for (size_t i = 0; i < text.len; i++)
 		text.data[i] = text.data[i] < 0x20 || text.data[i] > 0x7e ? '?' : text.data[i];
 	ask->request = describe_request(s, ask, spec);

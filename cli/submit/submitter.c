@@ -10,6 +10,7 @@
 #include "cli/submit/option_values.h"
 #include "cli/submit/spec.h"
 #include "proto/base/text_file.h"
+#include "proto/value/export_mask.h"
 
 enum { ENVIRONMENT_MAX = 3 << 20, LINE_BYTES = 16384 };
 
@@ -32,7 +33,7 @@ static char *printable_line(struct mu_arena *arena, const char *name, int argc, 
 
 	mu_buf_str(&line, name);
 	for (int i = 0; i < argc && line.len < LINE_BYTES; i++)
-		mu_buf_printf(&line, " %s", argv[i]);
+		mu_buf_printf(&line, " %s", mu_export_mask_word(i ? argv[i - 1] : NULL, argv[i], arena));
 	for (size_t i = 0; i < line.len; i++) {
 		if (line.data[i] == '\n' || line.data[i] == '\t')
 			line.data[i] = ' ';

@@ -7,8 +7,8 @@
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
+#include "proto/value/export_mask.h"
 #include "proto/value/states.h"
-#include "proto/value/token_text.h"
 
 enum { STEP_LINE_MAX = 8192 }; /* srun cuts off a step's command line after that */
 
@@ -50,13 +50,10 @@ void absent_holder_expect(const struct agent *a, struct agent_attempt *t)
 	diag_info("job %u: waiting for its salloc or srun to reconnect", t->order->job);
 }
 
-/* A copy in ARENA. Of the controller and the agent that recorded two lines, only one may have removed tokens. */
-static const char *without_tokens(const char *line, struct mu_arena *arena)
+/* Of the controller and the agent that recorded two lines, only one may have masked its own. */
+static const char *masked(const char *line, struct mu_arena *arena)
 {
-	char *copy = mu_arena_strdup(arena, line ? line : "");
-
-	mu_text_remove_tokens(copy);
-	return copy;
+	return mu_export_mask_text(line ? line : "", MU_EXPORT_LINE, arena);
 }
 
 /* Other steps come from --bcast or srun --jobid. In a step's line, "?" replaces each byte that is not printable ASCII.
@@ -64,14 +61,17 @@ static const char *without_tokens(const char *line, struct mu_arena *arena)
 static bool is_own_step(const Mu__JobSpec *job, const Mu__StepOrder *step)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *job_line = without_tokens(job->submit_line, &arena);
-	const char *step_line = without_tokens(step->submit_line, &arena);
+	const char *job_line = masked(job->submit_line, &arena);
+	const char *step_line = masked(step->submit_line, &arena);
 
 	if (strcmp(job_line, "srun") == 0)
 		return strchr(step_line, '?') != NULL;
-	for (size_t i = 0; i < STEP_LINE_MAX && (job_line[i] || step_line[i]); i++)
+	for (size_t i = 0; i < STEP_LINE_MAX && (job_line[i] || step_line[i]); i++) {
+		if (strcmp(step_line + i, MU_EXPORT_CUT) == 0)
+			return true;
 		if (!job_line[i] || (step_line[i] != job_line[i] && step_line[i] != '?'))
 			return false;
+	}
 	return true;
 }
 

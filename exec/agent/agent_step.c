@@ -53,9 +53,9 @@
 #include "proto/config/conf.h"
 #include "proto/layout/layout.h"
 #include "proto/schema/pb.h"
+#include "proto/value/export_mask.h"
 #include "proto/value/het.h"
 #include "proto/value/states.h"
-#include "proto/value/token_text.h"
 
 enum { READ_BYTES = 64 * 1024, KEEP_IDLE_SEC = 60, KEEP_PAUSE_SEC = 15, KEEP_TRIES = 4 };
 
@@ -727,13 +727,12 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 {
 	struct mu_arena arena = {0};
 	struct mu_err err = {0};
-	const Mu__StepAsk *ask =
-	    (Mu__StepAsk *)mu_pb_unpack(&mu__step_ask__descriptor, c->ask.data, c->ask.len, &arena);
+	Mu__StepAsk *ask = (Mu__StepAsk *)mu_pb_unpack(&mu__step_ask__descriptor, c->ask.data, c->ask.len, &arena);
 	c->waits_for_user = false;
 	if (!ask)
 		agent_refuse(c, MU_EPROTO, false, "the step request is malformed");
 	else
-		mu_text_remove_tokens(ask->submit_line);
+		ask->submit_line = mu_export_mask_text(ask->submit_line, MU_EXPORT_LINE, &arena);
 	struct agent_attempt *t = ask ? admit_ask(a, c, ask) : NULL;
 	if (t && step_ports_check(a, ask, &err)) {
 		agent_refuse(c, err.code, false, err.text);

@@ -229,11 +229,6 @@ static void report_stored_text(struct conf *c)
 				"the %s of finished jobs are stored all the same; %s sets for how long",
 				rows[i].what, mu_conf_keys[rows[i].period].name));
 	}
-	if (mu_conf_purges_environments(c->config))
-		conf__differs(
-		    c, "AccountingStoreFlags without job_env",
-		    "environments are purged, but the log keeps the options of each submission, including "
-		    "values in --export; MusterKeepEvents and MusterKeepJobs set for how long");
 	if (conf__list_has(flags, "no_stdio"))
 		report_ignored_word(c, "AccountingStoreFlags", "no_stdio");
 }

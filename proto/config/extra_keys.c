@@ -40,8 +40,6 @@ bool mu_conf_is_given(const Mu__Config *config, enum mu_conf_key key)
 
 bool mu_conf_purges_environments(const Mu__Config *config)
 {
-	/* Release 0.6.0 noted neither key, so what it stored does not show a written MusterKeepEnvironments=30days. */
-	return has_extra(config, MU_KEY_AccountingStoreFlags) &&
-	       !mu_list_has(mu_conf_text(config, MU_KEY_AccountingStoreFlags), "job_env") &&
+	return !mu_list_has(mu_conf_text(config, MU_KEY_AccountingStoreFlags), "job_env") &&
 	       !mu_conf_is_given(config, MU_KEY_MusterKeepEnvironments);
 }

@@ -16,7 +16,7 @@ bool mu_conf_presence_matters(enum mu_conf_key key);
 /* Whether the file has set such a key. */
 bool mu_conf_is_given(const Mu__Config *config, enum mu_conf_key key);
 
-/* Whether the file sets AccountingStoreFlags without job_env, and no MusterKeepEnvironments. CONFIG may be NULL. */
+/* False if the file asks to keep them, by AccountingStoreFlags=job_env or MusterKeepEnvironments. CONFIG may be NULL. */
 bool mu_conf_purges_environments(const Mu__Config *config);
 
 #endif

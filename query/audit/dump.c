@@ -8,6 +8,7 @@
 #include "proto/schema/event.pb-c.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
+#include "proto/value/export_mask.h"
 #include "query/store/archive.h"
 #include "query/store/store.h"
 #include "proto/base/printable.h"
@@ -285,7 +286,11 @@ static void describe_part(const struct view_part *part, struct mu_arena *arena, 
 		mu_hash_bytes(part->bytes.data, part->bytes.len, &hash);
 		mu_hash_print(&hash, info->hash);
 	} else {
-		info->event = (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, part->bytes.data, part->bytes.len, arena);
+		ProtobufCMessage *event = mu_pb_unpack(&mu__event__descriptor, part->bytes.data, part->bytes.len, arena);
+
+		if (event)
+			mu_export_mask_message(event, arena);
+		info->event = (Mu__Event *)event;
 		info->unreadable = info->event ? NULL : part->bytes.data;
 		info->kind = !info->event		     ? "unreadable"
 			     : part->kind & VIEW_PART_PASSED ? "passed_over"

@@ -69,6 +69,20 @@ static bool await_earlier_readers(struct view *v)
 	return false;
 }
 
+int view_drop_purged_blobs(const char *dir, struct mu_err *err)
+{
+	struct view *v = NULL;
+	uint64_t errors = 0;
+	int code = view_open(dir, false, &v, err);
+
+	if (code)
+		return code;
+	(void)compact_family(&(struct job){.v = v, .family = VIEW_BLOB});
+	(void)rocksdb_property_int(v->db, "rocksdb.background-errors", &errors);
+	view_close(v);
+	return errors ? mu_fail(err, MU_EIO, "cannot rewrite the scripts and environments in %s", dir) : 0;
+}
+
 bool view_compact(struct view *v, bool (*keep_going)(void *arg), void *arg)
 {
 	/* Those that usually shrink most come first, and make room for the others. */

@@ -10,4 +10,7 @@
  * could still see purged data. Blocks. One call at a time, beside the writer. */
 bool view_compact(struct view *v, bool (*keep_going)(void *arg), void *arg);
 
+/* Removes the bytes of purged scripts and environments from the files of the view in DIR, which nobody has open. Blocks. */
+int view_drop_purged_blobs(const char *dir, struct mu_err *err);
+
 #endif

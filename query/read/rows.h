@@ -13,6 +13,7 @@ enum { QUERY_PAGE_MSEC = 1500 };
 struct query_caller {
 	uint32_t uid;
 	bool operator;	  /* sees what PrivateData hides from others */
+	bool is_superuser; /* root or SlurmUser */
 	const char *user; /* the name of UID; borrowed; NULL: unknown */
 	const uint32_t *groups; /* borrowed */
 	size_t group_count;

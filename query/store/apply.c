@@ -98,6 +98,8 @@ static int apply_history(struct view_batch *b, const struct view_entry *entry, u
 	if (code == 0)
 		code = view__hist(b, entry, highest_job, err);
 	if (code == 0)
+		code = view__blob_note_rows(b, entry, err);
+	if (code == 0)
 		code = view__imported(b, entry, err);
 	if (code == 0)
 		code = view__deleted(b, entry, err);

@@ -102,14 +102,16 @@ void view__config_changed(struct view *v, struct mu_view config_row)
 		keep[i] = mu_keep_sec(config, (enum mu_keep_tier)i);
 	enum { BRIEF_MIN_SEC = 30, BRIEF_MAX_SEC = 3600 };
 	int64_t brief_sec = 0;
-	if (mu_conf_purges_environments(config))
+	if (config && mu_conf_purges_environments(config))
 		brief_sec = MIN(MAX(mu_conf_MinJobAge(config), BRIEF_MIN_SEC), BRIEF_MAX_SEC);
+	bool has_store_flags = mu_conf_is_given(config, MU_KEY_AccountingStoreFlags);
 	mu_arena_free(&arena);
 	pthread_mutex_lock(&v->lock);
 	v->private_data = private_data;
 	v->public_wckeys = public_wckeys;
 	memcpy(v->keep_sec, keep, sizeof keep);
 	v->brief_sec = brief_sec;
+	v->has_store_flags = has_store_flags;
 	pthread_mutex_unlock(&v->lock);
 }
 

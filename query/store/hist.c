@@ -449,7 +449,7 @@ static int record_write(struct view_batch *b, const struct view_entry *entry, co
 	if (job.len)
 		view__index_record(b, &face, r->job, r->record, first, true);
 	if (job.len && r->job_row.len)
-		view__blob_used(b, &face);
+		view__blob_used(b, &face, job);
 	view__put(b->v, b->wb, VIEW_HIST, key, sizeof key, value.data, value.len);
 	struct mu_view kept = {mu_arena_dup(&b->pending.arena, value.data, value.len), value.len};
 	view__pending_put(b, VIEW_PENDING_HIST, key, sizeof key, kept, false)->entry_pos = entry->pos;

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "proto/config/conf.h"
+#include "proto/schema/level.h"
 #include "proto/schema/pb.h"
 #include "query/store/archive.h"
 #include "query/store/blob.h"
@@ -491,22 +492,68 @@ static void count(struct view *v, const struct keep_round *r)
 	pthread_mutex_unlock(&v->lock);
 }
 
-/* 1, 0 or an error. */
-static int is_suspended(const struct keeper *k)
+/* A leader of the previous release does not send an environment again for days, unless AccountingStoreFlags is set. */
+static int read_pace(const struct keeper *k, struct blob_pace *ret)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
 	uint8_t key = SCH_ROW_CLUSTER;
 	int code = view__get(k->v, NULL, VIEW_ROWS, &key, 1, &row, k->err);
 
-	if (code)
-		return code == MU_ENOENT ? 0 : code;
-	return k->now_usec < (int64_t)pick_number((struct mu_view){row.data, row.len}, PB_ClusterRow_purge_from_usec);
+	if (code && code != MU_ENOENT)
+		return code;
+	struct mu_view cluster = {row.data, row.len};
+
+	ret->now_usec = k->now_usec;
+	ret->is_suspended = k->now_usec < (int64_t)pick_number(cluster, PB_ClusterRow_purge_from_usec);
+	pthread_mutex_lock(&k->v->lock);
+	bool leader_resends = k->v->has_store_flags || pick_number(cluster, PB_ClusterRow_level) >= SCH_LEVEL_SECRETS;
+
+	ret->brief_sec = leader_resends ? k->v->brief_sec : 0;
+	ret->script_sec = k->v->keep_sec[MU_KEEP_SCRIPTS];
+	ret->environment_sec = k->v->keep_sec[MU_KEEP_ENVIRONMENTS];
+	pthread_mutex_unlock(&k->v->lock);
+	return 0;
+}
+
+static int purge_history(struct keeper *k, keep_sign sign, void *arg)
+{
+	int code = entries(k, sign, arg);
+
+	pthread_mutex_lock(&k->v->lock); /* A cut takes its time. */
+	memcpy(k->sec, k->v->keep_sec, sizeof k->sec);
+	pthread_mutex_unlock(&k->v->lock);
+	if (code == 0)
+		code = checkpoints(k);
+	if (code == 0)
+		code = steps(k);
+	if (code == 0)
+		code = jobs(k);
+	if (code == 0)
+		code = lives(k, VIEW_NODE_MOMENT_INDEX, MU_KEEP_NODES);
+	if (code == 0)
+		code = lives(k, VIEW_RESERVATION_MOMENT_INDEX, MU_KEEP_RESERVATIONS);
+	return code ? code : acts(k);
+}
+
+static int purge_blobs(struct keeper *k, bool with_scripts)
+{
+	struct blob_pace pace;
+
+	pthread_mutex_lock(&k->v->writer);
+	int code = read_pace(k, &pace);
+
+	if (!with_scripts)
+		pace.script_sec = 0;
+	if (code == 0)
+		code = view__blob_sweep(k->v, &pace, k->round, k->err);
+	pthread_mutex_unlock(&k->v->writer);
+	return code;
 }
 
 int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret, struct mu_err *err)
 {
 	struct keeper k = {.v = v, .round = ret, .err = err};
-	int code;
+	struct blob_pace pace;
 
 	*ret = (struct keep_round){0};
 	pthread_mutex_lock(&v->lock);
@@ -516,31 +563,29 @@ int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret,
 	pthread_mutex_unlock(&v->lock);
 	if (filling || v->read_only)
 		return 0;
-	code = is_suspended(&k);
-	if (code)
-		return code < 0 ? code : 0;
-	code = entries(&k, sign, arg);
-	pthread_mutex_lock(&v->lock); /* A cut takes its time. */
-	memcpy(k.sec, v->keep_sec, sizeof k.sec);
-	pthread_mutex_unlock(&v->lock);
+	int code = read_pace(&k, &pace);
+
+	if (code == 0 && !pace.is_suspended)
+		code = purge_history(&k, sign, arg);
 	if (code == 0)
-		code = checkpoints(&k);
-	if (code == 0)
-		code = steps(&k);
-	if (code == 0)
-		code = jobs(&k);
-	if (code == 0)
-		code = lives(&k, VIEW_NODE_MOMENT_INDEX, MU_KEEP_NODES);
-	if (code == 0)
-		code = lives(&k, VIEW_RESERVATION_MOMENT_INDEX, MU_KEEP_RESERVATIONS);
-	if (code == 0)
-		code = acts(&k);
-	if (code == 0) {
-		pthread_mutex_lock(&v->writer);
-		code = view__blob_sweep(v, k.now_usec, &ret->blobs, &ret->more, err);
-		pthread_mutex_unlock(&v->writer);
-	}
+		code = purge_blobs(&k, true);
 	count(v, ret);
+	return code;
+}
+
+int view_purge_environments(struct view *v, struct mu_err *err)
+{
+	struct keep_round round = {.more = true};
+	struct keeper k = {.v = v, .round = &round, .err = err};
+	int code = 0;
+
+	pthread_mutex_lock(&v->lock);
+	k.now_usec = v->seen.time_usec;
+	pthread_mutex_unlock(&v->lock);
+	while (code == 0 && round.more) {
+		round = (struct keep_round){0};
+		code = purge_blobs(&k, false);
+	}
 	return code;
 }
 

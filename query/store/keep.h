@@ -25,12 +25,15 @@ typedef void (*keep_sign)(void *arg, uint64_t pos, const struct mu_hash *stateme
 struct keep_round {
 	uint64_t cut_pos; /* entries went up to here; 0: none went */
 	uint64_t jobs, steps, blobs, moments, checkpoints;
+	int64_t due_usec; /* an environment can be purged once the log has an entry of this time; 0: none waits */
 	bool more; /* another round at once would find more */
 };
 /* One round over all tiers, bounded in records. Any thread, one at a time, beside the writer, whom it holds
  * up for a batch (some milliseconds). Nothing happens while history is being filled in. 0 or an error; what
  * was let go stays so. */
 int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret, struct mu_err *err);
+/* For a history server, which keeps everything else: purges all environments that are due. By the writer's thread. */
+int view_purge_environments(struct view *v, struct mu_err *err);
 /* The shortest span that any tier is kept for, in seconds; 0: everything is kept for ever. Any thread. */
 int64_t view_keep_shortest_sec(struct view *v);
 

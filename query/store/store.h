@@ -142,7 +142,9 @@ struct view {
 	bool public_wckeys;    /* all users may list WCKeys */
 	/* Retention: what the configuration asks for, and what was let go. */
 	int64_t keep_sec[MU_KEEP_TIERS];
-	int64_t brief_sec;		  /* for JobSpec.brief_env; 0: such environments are kept like others */
+	int64_t brief_sec;		  /* how long an environment outlives its job; 0: the site keeps them */
+	bool has_undo_stamps;		  /* see blob.c; the writer's lock guards it */
+	bool has_store_flags;		  /* the configuration sets AccountingStoreFlags */
 	int64_t kept_usec[MU_KEEP_TIERS]; /* what ended before is gone; 0: nothing is */
 	uint64_t cut_pos;		  /* entries up to it are gone; 0: none */
 	int64_t cut_usec;

@@ -71,6 +71,7 @@ static const uint8_t rules[] = {
     [PB_JobSpec_script_hash] = NEVER,
     [PB_JobSpec_env_hash] = NEVER,
     [PB_JobSpec_brief_env] = NEVER,
+    [PB_JobSpec_kept_script_hash] = NEVER,
     [PB_JobSpec_argv] = NEVER,
     [PB_JobSpec_command] = NEVER,
     [PB_JobSpec_work_dir] = PLAIN,

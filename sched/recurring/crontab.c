@@ -113,6 +113,8 @@ void sch__crontab_store(struct sch_ev *ev, const Mu__CronTableSet *set, uint32_t
 	}
 	SCH_SET(&table, uid, set->owner->uid);
 	table.text = set->text;
+	table.has_text_hash = set->has_text_hash;
+	table.text_hash = set->text_hash;
 	table.entry = (Mu__CronEntryRow **)mu_arena_alloc(ev->arena, (set->n_entry + 1) * sizeof(void *));
 	for (uint32_t i = 0; i < set->n_entry; i++) {
 		Mu__CronEntryRow entry = MU__CRON_ENTRY_ROW__INIT;

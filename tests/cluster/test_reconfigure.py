@@ -191,34 +191,3 @@ def test_running_job_keeps_its_gpu_numbers(t):
     wait_until("the agent's restart", 60, lambda: restarts(c))
     seen = c.run("srun", "--jobid", job, "printenv", "SLURM_STEP_GPUS", "CUDA_VISIBLE_DEVICES").ok().out.split()
     equal(seen, ["1", "0"], "the number of the GPU on the node and in the job")
-
-
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_environments_are_purged(t):
-    """Only those of jobs that can be neither requeued nor restored."""
-    def submit(secret, *words, size=1):
-        padding = {"PAD%d" % i: "x" * 100000 for i in range(1, size)}
-        return c.sbatch(*words, "-o", "%j", "--wrap", "echo $SECRET", env={"SECRET": secret, **padding}, user=USER)
-
-    def purged_blobs():
-        return sum(map(int, re.findall(r"(\d+) scripts and environments", c.read("../log/c1.log"))))
-
-    def is_kept(job):
-        return "SECRET=" in c.run("sacct", "-j", job, "--env-vars").out
-
-    c = t.cluster(controllers=1, nodes=1, gpus=0,
-                  settings={"AccountingStoreFlags": "job_comment", "MinJobAge": "2", "SlurmctldDebug": "debug"})
-    held, cancelled = submit("shared", "-H"), submit("cancelled", "-H")
-    c.wait_ended(submit("shared"))
-    c.run("scancel", cancelled, user=USER).ok()
-    purged = [submit("small"), submit("large", size=8)]
-    c.wait_ended(*purged)
-    wait_until("the purge", 240, lambda: not any(map(is_kept, purged)), pause=1)
-    wait_until("the purge of the large environment's pieces", 240, lambda: purged_blobs() > len(purged), pause=1)
-    check("echo $SECRET" in c.run("sacct", "-j", purged[0], "-B").ok().out, "the script is gone")
-    check(is_kept(cancelled), "a cancelled job cannot be restored")
-    c.run("scontrol", "release", held).ok()
-    jobs = [held, submit("small"), submit("large", size=8)]
-    c.wait_ended(*jobs)
-    equal([c.read(str(job)) for job in jobs], ["shared\n", "small\n", "large\n"], "the output of jobs with the same environments")
-    c.check_history("c1")

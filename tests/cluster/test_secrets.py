@@ -77,14 +77,14 @@ def test_secrets_are_not_shown(t):
     quoted = c.sbatch('--export=ALL,"SLURM_JWT=%s",NEXT=2' % token, "-o", "quoted",
                       "--wrap", "unset SLURM_JWT; srun printenv NEXT", user=USER)
     equal((c.wait_ended(quoted)[quoted][0], c.read("quoted")), ("COMPLETED", "2\n"), "the job with a quoted token")
-    check('ALL,"SLURM_JWT",NEXT=2' in c.run("sacct", "-j", quoted, "-P", "-o", "SubmitLine").ok().out, "the quotes are not kept")
-    shown["root's events"] = c.run("muster", "events", "--from", "@1", "--json").ok().out  # Root may read the crontab that follows.
+    check("=ALL,SLURM_JWT,NEXT -o quoted" in c.run("sacct", "-j", quoted, "-P", "-o", "SubmitLine").ok().out, "the names are not kept")
     c.run("scrontab", "-", stdin="#SCRON %s\n@yearly true\n" % export, user=USER).ok()
+    shown["root's events"] = c.run("muster", "events", "--from", "@1", "--json").ok().out
 
     for query in ("sacct -a -P -o SubmitLine", "sacct -a --json", "squeue -t all --json", "scontrol show job", "muster events --from @1",
                   "muster events --from @1 --json"):
         shown[query] = c.run(*query.split(), user=OTHER).ok().out
-    check(shown["sacct -a -P -o SubmitLine"].count("--export=ALL,SLURM_JWT,NEXT=1") == 3, "the command lines are not recorded: %s",
+    check(shown["sacct -a -P -o SubmitLine"].count("--export=ALL,SLURM_JWT,NEXT ") == 4, "the command lines are not recorded: %s",
           shown["sacct -a -P -o SubmitLine"])
     for query in ("muster audit acts --json", "muster doctor", "scontrol show config"):
         shown[query + " for root"] = c.run(*query.split()).out

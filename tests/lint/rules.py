@@ -42,6 +42,8 @@ RAISES_VERSION = {
     "log/ctld/rpc/peer_release": "refuses peers from before the previous release",
     "exec/agent/agent_cluster:follow_controller_release": "refuses such controllers",
     "sched/apply/raise_copy": "raises the copy for a simulation",
+    "log/ctld/rpc/crontab:logged_text": "keeps a table whole until every voter knows its blob",
+    "query/store/keep:read_pace": "purges no environment that a leader of the previous release counts on",
     "sched/apply/admit:check_event_level": "keeps an event out of the log until every voter knows its type",
 }
 

@@ -5,8 +5,8 @@
 
 #include "log/ctld/commit/propose.h"
 #include "proto/base/hash.h"
-#include "proto/config/extra_keys.h"
 #include "proto/schema/pieces.h"
+#include "proto/value/export_mask.h"
 #include "query/store/view.h"
 
 static struct mu_hash *blob_slot(struct ctl *c, const uint8_t *hash)
@@ -85,7 +85,8 @@ static bool in_pieces(const struct ctl_req *req, size_t i)
 
 	return req->hashed[i].piece && hash->len == MU_HASH_BYTES &&
 	       !memcmp(req->hashed[i].whole.b, hash->data, MU_HASH_BYTES) &&
-	       (is_hash(&ask->spec->script_hash, hash) || is_hash(&ask->spec->env_hash, hash));
+	       (is_hash(&ask->spec->script_hash, hash) || is_hash(&ask->spec->env_hash, hash) ||
+		is_hash(&ask->spec->kept_script_hash, hash));
 }
 
 bool ctl_blobs_have_pieces(const struct ctl_req *req)
@@ -164,8 +165,68 @@ int ctl_blobs_take(struct ctl *c, struct ctl_req *req, Mu__SubmitAsk *ask, proto
 	return mu_fail(err, MU_EPROTO, "The %s was not sent with the request.", what);
 }
 
-void ctl_blobs_set_retention(const struct ctl *c, Mu__JobSpec *spec)
+Mu__Blob *ctl_blob_make(ProtobufCBinaryData data, struct mu_arena *arena)
 {
-	spec->has_brief_env = spec->brief_env =
-	    sch_founded(c->st) && mu_conf_purges_environments(sch_config(c->st));
+	struct mu_hash *hash = mu_arena_alloc(arena, sizeof *hash);
+	Mu__Blob blob = MU__BLOB__INIT;
+
+	blob.has_hash = blob.has_data = true;
+	blob.hash = (ProtobufCBinaryData){sizeof hash->b, hash->b};
+	blob.data = (ProtobufCBinaryData){data.len, data.len ? data.data : hash->b};
+	mu_hash_bytes(blob.data.data, blob.data.len, hash);
+	return mu_arena_dup(arena, &blob, sizeof blob);
+}
+
+void ctl_blobs_add(struct ctl_req *req, Mu__Blob *blob)
+{
+	Mu__SubmitAsk *ask = req->request->submit;
+	Mu__Blob **list = mu_arena_alloc(&req->arena, (ask->n_blob + 1) * sizeof(void *));
+
+	list[0] = blob;
+	for (size_t i = 0; i < ask->n_blob; i++)
+		list[i + 1] = ask->blob[i];
+	ask->blob = list;
+	ask->n_blob++;
+}
+
+Mu__Blob *ctl_blob_kept_script(ProtobufCBinaryData script, Mu__JobSpec *spec, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf masked = {0};
+
+	spec->has_kept_script_hash = mu_export_mask((struct mu_view){script.data, script.len}, MU_EXPORT_SCRIPT, &masked);
+	spec->kept_script_hash = (ProtobufCBinaryData){0};
+	if (!spec->has_kept_script_hash)
+		return NULL;
+	Mu__Blob *blob = ctl_blob_make((ProtobufCBinaryData){masked.len, mu_arena_dup(arena, masked.data, masked.len)}, arena);
+
+	spec->kept_script_hash = blob->hash;
+	return blob;
+}
+
+static const Mu__Blob *find_blob(const Mu__SubmitAsk *ask, const ProtobufCBinaryData *hash)
+{
+	for (size_t i = 0; i < ask->n_blob; i++)
+		if (is_hash(&ask->blob[i]->hash, hash))
+			return ask->blob[i];
+	return NULL;
+}
+
+bool ctl_blobs_add_kept_script(struct ctl_req *req)
+{
+	Mu__SubmitAsk *ask = req->request->ask_case == MU__REQUEST__ASK_SUBMIT ? req->request->submit : NULL;
+
+	if (!ask || !ask->spec)
+		return false;
+	for (size_t i = 0; i < ask->n_component; i++)
+		(void)ctl_blob_kept_script((ProtobufCBinaryData){0}, ask->component[i], &req->arena);
+	const Mu__Blob *script = find_blob(ask, &ask->spec->script_hash);
+
+	if (!script && ask->spec->script_hash.len) /* A restored job names what the log has already. */
+		return false;
+	Mu__Blob *kept = ctl_blob_kept_script(script ? script->data : (ProtobufCBinaryData){0}, ask->spec, &req->arena);
+
+	if (!kept || find_blob(ask, &kept->hash))
+		return false;
+	ctl_blobs_add(req, kept);
+	return true;
 }

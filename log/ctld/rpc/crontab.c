@@ -12,9 +12,10 @@
 #include "log/ctld/site/filter.h"
 #include "log/ctld/site/time_zone.h"
 #include "log/os/diag.h"
+#include "proto/schema/level.h"
 #include "proto/schema/pieces.h"
 #include "proto/value/cron.h"
-#include "proto/value/token_text.h"
+#include "proto/value/export_mask.h"
 
 enum { REQUEST_BYTES_MAX = 512 * 1024, JOB_KEY_BYTES = 32 };
 
@@ -84,7 +85,6 @@ static Mu__CronEntry *make_entry(const Mu__CronEntryAsk *ask, const struct ctl_f
 	Mu__Submitted job = MU__SUBMITTED__INIT;
 
 	job.spec = filtered->spec;
-	mu_spec_remove_tokens(job.spec);
 	job.filtered = filtered->filtered;
 	job.spec->has_script_hash = job.spec->has_env_hash = job.has_job_key = 1;
 	job.spec->script_hash = hash_of(&filtered->script, arena);
@@ -127,6 +127,15 @@ static int filter_entries(struct ctl *c, struct ctl_req *req, Mu__Author *owner,
 	return 0;
 }
 
+/* TEXT without its values of --export. They stay until every controller can restore them from a blob, and in a text
+ * that admission refuses for its size. */
+static char *logged_text(const struct ctl *c, char *text, struct mu_arena *arena)
+{
+	if (!text || strlen(text) > MU_CRON_TABLE_BYTES_MAX || sch_level(c->st) < SCH_LEVEL_SECRETS)
+		return text;
+	return mu_export_mask_text(text, MU_EXPORT_TABLE, arena);
+}
+
 int ctl_crontab_prepare(struct ctl *c, struct ctl_req *req, Mu__Event *event, ctl_fn again,
 			struct mu_err *err)
 {
@@ -143,11 +152,25 @@ int ctl_crontab_prepare(struct ctl *c, struct ctl_req *req, Mu__Event *event, ct
 		code = filter_entries(c, req, set->owner, again, &jobs, err);
 	if (code)
 		return code;
-	set->text = ask->text;
+	/* The table's text, and two scripts and an environment for each entry. */
+	ProtobufCBinaryData *blobs = mu_arena_alloc(&req->arena, (1 + 3 * ask->n_entry) * sizeof *blobs);
+	size_t blob_count = 0;
+
+	set->text = logged_text(c, ask->text, &req->arena);
+	if (set->text != ask->text) {
+		blobs[blob_count] = (ProtobufCBinaryData){strlen(ask->text), (uint8_t *)ask->text};
+		set->has_text_hash = true;
+		set->text_hash = hash_of(&blobs[blob_count++], &req->arena);
+	}
 	set->entry = (Mu__CronEntry **)mu_arena_alloc(&req->arena, (ask->n_entry + 1) * sizeof(void *));
 	for (size_t i = 0; i < ask->n_entry; i++) {
 		ctl_normalize(jobs[i].spec, false, &req->arena);
-		ctl_blobs_set_retention(c, jobs[i].spec);
+		const Mu__Blob *kept = ctl_blob_kept_script(jobs[i].script, jobs[i].spec, &req->arena);
+
+		if (kept)
+			blobs[blob_count++] = kept->data;
+		blobs[blob_count++] = jobs[i].script;
+		blobs[blob_count++] = jobs[i].environment;
 		set->entry[set->n_entry++] = make_entry(ask->entry[i], &jobs[i], &req->arena);
 	}
 	event->kind_case = MU__EVENT__KIND_CRON_TABLE_SET;
@@ -157,12 +180,7 @@ int ctl_crontab_prepare(struct ctl *c, struct ctl_req *req, Mu__Event *event, ct
 		return code;
 	if (ask->n_entry)
 		ctl_time_zone_publish(c);
-	for (size_t i = 0; i < ask->n_entry; i++) {
-		const struct ctl_filter_job *entry = &jobs[i];
-
-		(void)ctl_propose_blob(c, (struct mu_view){entry->script.data, entry->script.len}, req);
-		(void)ctl_propose_blob(c, (struct mu_view){entry->environment.data, entry->environment.len},
-				       req);
-	}
+	for (size_t i = 0; i < blob_count; i++)
+		(void)ctl_propose_blob(c, (struct mu_view){blobs[i].data, blobs[i].len}, req);
 	return 0;
 }

@@ -23,6 +23,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/request.h"
 #include "proto/schema/version.h"
+#include "query/store/keep.h"
 
 enum { PAGE_BYTES = 2 << 20, BATCH = 128, ASK_MSEC = 10000, LOCAL_MSEC = 2000, IDLE_MSEC = 300, AWAY_MSEC = 1000 };
 
@@ -218,6 +219,8 @@ static int follow_once(struct followed *f, struct mu_err *err)
 	/* What was folded and could not be written cannot be folded again. */
 	if (code && code != MU_ENOTREADY)
 		atomic_store(&f->lost, true);
+	if (!code && reply->log->n_entry)
+		code = view_purge_environments(f->view, err);
 	return code ? code : (int)reply->log->n_entry;
 }
 

@@ -51,7 +51,7 @@
 #include "proto/schema/pieces.h"
 #include "proto/schema/reply.h"
 #include "proto/schema/version.h"
-#include "proto/value/token_text.h"
+#include "proto/value/export_mask.h"
 #include "sched/job_refusals.h"
 #include "sched/config_source.h"
 #include "sched/outcome.h"
@@ -314,6 +314,9 @@ static void submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 
 	if (!code)
 		code = ctl_blobs_take(c, req, ask, ask->spec->has_env_hash, &ask->spec->env_hash, "environment", &err);
+	if (!code)
+		code = ctl_blobs_take(c, req, ask, ask->spec->has_kept_script_hash, &ask->spec->kept_script_hash,
+				      "script", &err);
 	if (code)
 		refuse(c, req, code, &err);
 	else
@@ -398,12 +401,6 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		diag_fatal("Cannot get random bytes from the kernel.");
 	if (sch_founded(c->st))
 		default_wait_all_nodes(c->st, ask);
-	ctl_blobs_set_retention(c, ask->spec);
-	mu_spec_remove_tokens(ask->spec);
-	for (size_t i = 0; i < ask->n_component; i++) {
-		ctl_blobs_set_retention(c, ask->component[i]);
-		mu_spec_remove_tokens(ask->component[i]);
-	}
 	submitted.spec = ask->spec;
 	submitted.filtered = req->filtered;
 	submitted.component = ask->component;
@@ -706,7 +703,8 @@ static void lead(struct ctl *c, struct ctl_req *req)
 	enum ctl_filter_outcome outcome = ctl_filter(c, req, ctl_req_dispatch);
 	if (outcome == CTL_FILTER_TAKEN)
 		return;
-	if (outcome == CTL_FILTER_NEW_BLOBS)
+	mu_export_mask_message(&r->base, &req->arena);
+	if (ctl_blobs_add_kept_script(req) || outcome == CTL_FILTER_NEW_BLOBS)
 		ctl_req_hash(req);
 	event.author = req->author;
 	event.request = r->id;

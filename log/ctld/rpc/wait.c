@@ -14,6 +14,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/keys.h"
 #include "proto/value/errand.h"
+#include "proto/value/export_mask.h"
 #include "proto/value/states.h"
 #include "query/read/redact.h"
 
@@ -109,6 +110,17 @@ static bool may_be_outdated(const struct ctl *c, const struct ctl_req *req, cons
 	return !job || (job->state == JOB_PENDING && !req->request->wait->wait_msec);
 }
 
+/* A job that an earlier release admitted has its values of --export. */
+static Mu__JobSpec *masked_spec(const Mu__JobSpec *spec, struct mu_arena *arena)
+{
+	Mu__JobSpec *copy = mu_arena_dup(arena, spec, sizeof *spec);
+
+	if (spec->n_argv)
+		copy->argv = mu_arena_dup(arena, spec->argv, spec->n_argv * sizeof *spec->argv);
+	mu_export_mask_message(&copy->base, arena);
+	return copy;
+}
+
 static void answer(struct ctl *c, const struct wait *w)
 {
 	struct ctl_req *req = w->req;
@@ -138,6 +150,8 @@ static void answer(struct ctl *c, const struct wait *w)
 		}
 		if (!w->has_admin_level && mu_conf_PrivateData_jobs(sch_config(c->st)))
 			query_redact_job(&copy);
+		if (job->spec)
+			copy.spec = masked_spec(job->spec, &req->arena);
 		reply.answer_case = MU__REPLY__ANSWER_JOB_ROW;
 		reply.job_row = &copy;
 		reply.setting = mu_conf_step_settings(sch_config(c->st), &req->arena, &reply.n_setting);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "log/ctld/rpc/blobs.h"
 #include "log/ctld/site/filter_call.h"
 #include "log/ctld/site/filter_pool.h"
 #include "proto/config/conf.h"
@@ -39,30 +40,12 @@ static enum ctl_filter_outcome refuse(struct ctl *c, struct ctl_req *req, const 
 
 /* ---- the result ---- */
 
-static Mu__Blob *make_blob(ProtobufCBinaryData data, struct mu_arena *arena)
-{
-	struct mu_hash *hash = mu_arena_alloc(arena, sizeof *hash);
-	Mu__Blob blob = MU__BLOB__INIT;
-
-	blob.has_hash = blob.has_data = true;
-	blob.hash = (ProtobufCBinaryData){sizeof hash->b, hash->b};
-	blob.data = (ProtobufCBinaryData){data.len, data.len ? data.data : hash->b};
-	mu_hash_bytes(blob.data.data, blob.data.len, hash);
-	return mu_arena_dup(arena, &blob, sizeof blob);
-}
-
-/* Puts the new blob before those of the request, which are ignored unless the job still names them. */
 static void replace_blob(struct ctl_req *req, ProtobufCBinaryData data, ProtobufCBinaryData *ret_hash)
 {
-	Mu__SubmitAsk *ask = req->request->submit;
-	Mu__Blob **list = mu_arena_alloc(&req->arena, (ask->n_blob + 1) * sizeof(void *));
+	Mu__Blob *blob = ctl_blob_make(data, &req->arena);
 
-	list[0] = make_blob(data, &req->arena);
-	*ret_hash = list[0]->hash;
-	for (size_t i = 0; i < ask->n_blob; i++)
-		list[i + 1] = ask->blob[i];
-	ask->blob = list;
-	ask->n_blob++;
+	*ret_hash = blob->hash;
+	ctl_blobs_add(req, blob);
 }
 
 /* The hash under which the submitted script would be in the log. A retry with the same token is compared with it. */
@@ -279,8 +262,8 @@ static const struct ctl_filter_input *describe_jobs(struct ctl_req *req, const M
 		Mu__JobSpec *spec = input.spec[i] = mu_arena_dup(&req->arena, jobs[i].spec, sizeof *spec);
 
 		input.label[i] = (char *)jobs[i].label;
-		input.blob[2 * i] = make_blob(jobs[i].script, &req->arena);
-		input.blob[2 * i + 1] = make_blob(jobs[i].environment, &req->arena);
+		input.blob[2 * i] = ctl_blob_make(jobs[i].script, &req->arena);
+		input.blob[2 * i + 1] = ctl_blob_make(jobs[i].environment, &req->arena);
 		spec->has_script_hash = spec->has_env_hash = true;
 		spec->script_hash = input.blob[2 * i]->hash;
 		spec->env_hash = input.blob[2 * i + 1]->hash;

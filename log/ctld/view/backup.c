@@ -32,6 +32,7 @@
 #include "log/shared/state_dir.h"
 #include "proto/config/conf.h"
 #include "query/check/check.h"
+#include "query/check/compact.h"
 #include "query/check/rescue.h"
 
 enum { DIR_MAX = 3000, VIEW_WAIT_MSEC = 60000, RETRY_MSEC = 500 };
@@ -87,6 +88,8 @@ static int copy_view(struct ctl *c, struct backup *b, bool by_record, struct vie
 	const char *path = STATE_PATH(b->dir, STATE_VIEW);
 	int code = (by_record ? view_copy : view_backup)(c->view, path, &b->err);
 
+	if (!code && !by_record)
+		code = view_drop_purged_blobs(path, &b->err);
 	if (!code)
 		code = view_open_checked(path, ret, &b->err);
 	if (!code && view_pos(*ret) < b->applied_pos)

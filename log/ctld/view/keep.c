@@ -25,7 +25,8 @@ struct ctl_keep {
 	int64_t look_msec, again_msec, blobs_msec;
 	int64_t blobs_state_usec; /* the time of the state at blobs_msec; it runs faster while a replica catches up */
 	int64_t span; /* the shortest, when it was last looked at */
-	struct keep_round round;
+	struct keep_round round; /* the task's while it is busy */
+	int64_t due_usec;
 	int code;
 	struct mu_err err;
 };
@@ -43,6 +44,7 @@ static void worked(struct ctl *c, void *arg)
 	int64_t rest = view_keep_shortest_sec(c->view) * 1000 / SPAN_PARTS;
 
 	k->busy = false;
+	k->due_usec = k->round.due_usec;
 	if (k->code)
 		diag_error("Cannot purge history: %s", k->err.text);
 	c->purges += k->round.cut_pos || k->round.jobs || k->round.steps || k->round.blobs || k->round.checkpoints;
@@ -90,6 +92,11 @@ void ctl_keep_housekeeping(struct ctl *c)
 	k->span = span;
 	k->busy = true;
 	ctl_read_task(c, work, k);
+}
+
+int64_t ctl_keep_due_usec(const struct ctl *c)
+{
+	return c->keep ? c->keep->due_usec : 0;
 }
 
 /* What fails would fail again, so it is left for the next start. */

@@ -21,6 +21,7 @@
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
+#include "proto/value/export_mask.h"
 #include "query/store/keep.h"
 #include "query/read/events.h"
 #include "query/read/rows.h"
@@ -97,6 +98,7 @@ static void answer_query(struct ctl *c, struct ctl_req *req)
 	if (!age && !c->follow)
 		caller.clock_usec = ctl_now_usec(c);
 	caller.page_msec = QUERY_PAGE_MSEC;
+	caller.is_superuser = caller.uid == 0 || caller.uid == c->slurm_uid;
 	ctl_slow_query_begin(&slow, req);
 	if (query->what == MU__WHAT__WHAT_EVENTS)
 		code = query_events(c->view, query, &caller, &req->arena, &rows, &err);
@@ -341,7 +343,19 @@ static int read_blobs(struct ctl *c, const Mu__BlobAsk *ask, struct mu_buf *out,
 	return ctl_read_blob(c, ask->hash.data, out, err);
 }
 
-static void answer_blob(struct ctl *c, struct ctl_req *req)
+static void mask_script(struct mu_buf *script)
+{
+	struct mu_buf masked = {0};
+
+	if (mu_export_mask((struct mu_view){script->data, script->len}, MU_EXPORT_SCRIPT, &masked)) {
+		mu_buf_reset(script);
+		mu_buf_add(script, masked.data, masked.len);
+	}
+	mu_buf_free(&masked);
+}
+
+/* MASKS: the blob is a script, and is sent without its values of --export. */
+static void answer_blob(struct ctl *c, struct ctl_req *req, bool masks)
 {
 	enum { PAGE = 4 << 20, ALSO = 256 << 10 };
 	const Mu__BlobAsk *ask = req->request->blob;
@@ -358,6 +372,8 @@ static void answer_blob(struct ctl *c, struct ctl_req *req)
 		(void)ctl_project_wait(c, req->pos, READ_WAIT_MSEC);
 		code = read_blobs(c, ask, &out, &also, &has_also, &err);
 	}
+	if (!code && masks)
+		mask_script(&out);
 	if (!code && ask->offset > out.len)
 		code = mu_fail(&err, MU_EINVAL, "The offset is past the end of the script or environment.");
 	if (code) {
@@ -399,7 +415,7 @@ static void answer(struct ctl *c, void *arg)
 		answer_receipt(c, req);
 		return;
 	default:
-		answer_blob(c, req);
+		answer_blob(c, req, false);
 	}
 }
 
@@ -433,13 +449,33 @@ static bool may_read_blob(struct ctl *c, const struct ctl_req *req)
 	return named && allowed;
 }
 
-/* The same for a job that State has let go: what history says, to whom it says it. On a reader thread. */
+static bool is_purged(struct ctl *c, const ProtobufCBinaryData *hash)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+
+	return hash->len == MU_HASH_BYTES && view_blob_get(c->view, hash->data, &bytes, NULL) == MU_ENOENT;
+}
+
+/* The values of --export in a script go with the environment. The script itself is purged then if it has a copy without
+ * them, and an older one is masked. */
+static void answer_blob_of_past_job(struct ctl *c, struct ctl_req *req, const Mu__JobSpec *spec)
+{
+	Mu__BlobAsk *ask = req->request->blob;
+	bool is_script = same_hash(spec->has_script_hash, &spec->script_hash, &ask->hash);
+
+	if (is_script && spec->kept_script_hash.len == MU_HASH_BYTES && is_purged(c, &spec->script_hash))
+		ask->hash = spec->kept_script_hash;
+	answer_blob(c, req, is_script && is_purged(c, &spec->env_hash));
+}
+
+/* As may_read_blob, for a job that State has let go: what history says, to whom it says it. On a reader thread. */
 static void answer_old_blob(struct ctl *c, void *arg)
 {
 	struct ctl_req *req = arg;
 	struct query_caller caller = query_caller_of(req->author);
 	Mu__Query query = MU__QUERY__INIT;
 	Mu__Rows rows = MU__ROWS__INIT;
+	const Mu__JobSpec *spec = NULL;
 	bool allowed = false;
 
 	query.has_what = query.has_duplicates = query.duplicates = 1;
@@ -452,9 +488,11 @@ static void answer_old_blob(struct ctl *c, void *arg)
 									     &req->arena);
 			allowed = row && row->job && row->job->spec && (caller.operator|| row->job->uid == caller.uid) &&
 				  job_names(row->job->spec, &req->request->blob->hash) && !req->request->blob->has_also;
+			if (allowed)
+				spec = row->job->spec;
 		}
 	if (allowed)
-		answer_blob(c, req);
+		answer_blob_of_past_job(c, req, spec);
 	else
 		ctl_damage_refuse(c, req, MU_EPERM, NULL);
 }

@@ -29,7 +29,7 @@ static bool ask_as_leader(struct story *s, Mu__Event *e)
 	return story_ask(s, e);
 }
 
-/* The entries of the table, "on" or "off" each, or "none" without a table. */
+/* The entries of the table, "on" or "off" each, after "values" if it names a blob; or "none" without a table. */
 static bool check_table(struct story *s, uint32_t uid, const char *expected)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
@@ -41,7 +41,7 @@ static bool check_table(struct story *s, uint32_t uid, const char *expected)
 		Mu__CronTableRow *row = (Mu__CronTableRow *)mu_pb_unpack(&mu__cron_table_row__descriptor,
 									 bytes.data, bytes.len, &s->arena);
 
-		seen = "";
+		seen = row->text_hash.len ? "values" : "";
 		for (const char *line; (line = strsep(&row->text, "\n")) && *line;)
 			seen = mu_arena_printf(&s->arena, "%s%s%s", seen, *seen ? "," : "",
 					       strncmp(line, "#DISABLED: ", 11) == 0 ? "off" : "on");
@@ -59,6 +59,13 @@ bool act_crontab(struct story *s, char **word)
 	if (story_value(word, "is"))
 		return check_table(s, set->owner->uid, story_value(word, "is"));
 	set->entry = (Mu__CronEntry **)mu_arena_alloc(&s->arena, WORDS * sizeof(void *));
+	if (word[1] && strcmp(word[1], "values") == 0) {
+		static const uint8_t hash[MU_HASH_BYTES] = {1};
+
+		set->has_text_hash = true;
+		set->text_hash = (ProtobufCBinaryData){sizeof hash, (uint8_t *)hash};
+		word++;
+	}
 	for (char **w = word + 1; *w && strcmp(*w, "remove") != 0;) {
 		Mu__CronEntry *entry = set->entry[set->n_entry++] =
 		    FRESH(s, (Mu__CronEntry)MU__CRON_ENTRY__INIT);
