@@ -673,10 +673,12 @@ static int ask_page(struct cli *c, Mu__Query *query, struct cli_page *page, Mu__
 	Mu__Reply *reply;
 	int rc;
 
-	if (c->at && *c->at)
+	if (c->at && *c->at) {
 		query->at = (char *)c->at;
-	else if (c->pinned)
+		query->has_needs_past = query->needs_past = true;
+	} else if (c->pinned) {
 		query->at = (char *)c->pinned;
+	}
 	request.ask_case = MU__REQUEST__ASK_QUERY;
 	request.query = query;
 	c->page = page;

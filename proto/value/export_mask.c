@@ -253,7 +253,8 @@ bool mu_export_mask(struct mu_view text, enum mu_export_form form, struct mu_buf
 	return mask(text, form, NULL, out);
 }
 
-static char *mask_string(const char *text, enum mu_export_form form, const char *known, struct mu_arena *arena)
+static char *mask_string(const char *text, enum mu_export_form form, const char *known,
+			 struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf masked = {0};
 
@@ -289,7 +290,8 @@ static void mask_command(Mu__JobSpec *spec, struct mu_arena *arena)
 
 	for (size_t i = 0; !spec->batch && i < spec->n_argv; i++) {
 		const ProtobufCBinaryData *bytes = &spec->argv[i];
-		char *word = mu_arena_printf(arena, "%.*s", (int)bytes->len, bytes->len ? (char *)bytes->data : "");
+		char *word =
+		    mu_arena_printf(arena, "%.*s", (int)bytes->len, bytes->len ? (char *)bytes->data : "");
 		char *masked = mu_export_mask_word(previous, word, arena);
 
 		if (masked != word)
@@ -321,7 +323,7 @@ static void mask_message(ProtobufCMessage *message, const char **known, struct m
 
 		set->text = mu_export_mask_text(set->text, MU_EXPORT_TABLE, arena);
 	}
-	MU_FIELD_EACH(f, message) {
+	MU_FIELD_EACH (f, message) {
 		for (size_t i = 0; f->type == PROTOBUF_C_TYPE_MESSAGE && i < mu_field_count(message, f); i++)
 			mask_message(mu_field_pointer(message, f, i), known, arena);
 	}

@@ -9,6 +9,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
+#include "query/read/filter.h"
 #include "query/store/hist.h"
 #include "query/store/imported.h"
 
@@ -41,6 +42,10 @@ uint8_t *answer_room(struct answer *a, size_t len)
 
 void answer_add(struct answer *a, uint8_t *row, size_t len, const void *key, size_t key_len)
 {
+	ProtobufCBinaryData shown = {.len = len, .data = row};
+
+	if (a->filter && !answer_filter(a, &shown))
+		return;
 	if (!a->count)
 		a->first_row_msec = monotonic_msec();
 	if (a->count == a->cap) {
@@ -51,8 +56,8 @@ void answer_add(struct answer *a, uint8_t *row, size_t len, const void *key, siz
 		a->row = rows;
 		a->cap = cap;
 	}
-	a->row[a->count++] = (ProtobufCBinaryData){.len = len, .data = row};
-	a->bytes += len + 4;
+	a->row[a->count++] = shown;
+	a->bytes += shown.len + 4;
 	if (a->last_key.len == key_len && key_len)
 		memcpy((uint8_t *)a->last_key.data, key, key_len);
 	else
@@ -163,6 +168,11 @@ int answer_find_job_at(struct answer *a, uint32_t id, uint64_t pos, Mu__JobRow *
 int answer_find_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
 {
 	return answer_find_job_at(a, id, UINT64_MAX, ret);
+}
+
+bool answer_wants_address(const struct answer *a)
+{
+	return a->query->slim && a->nodes.count;
 }
 
 /* True when the folded LIST has a node that was asked for. */

@@ -22,6 +22,8 @@ struct answer {
 	struct mu_arena *arena;
 	struct mu_err *err;
 	struct query_rights rights;
+	const struct filter_rule *filter; /* NULL in an answer that only the server reads */
+	int filter_code;		  /* its first failure */
 	struct mu_map nodes; /* names asked for, expanded; empty: no filter */
 	int (*each)(struct answer *a, struct mu_view hist_row); /* not NULL: takes what would be rows of accounts */
 	void *each_arg;
@@ -40,7 +42,7 @@ bool answer_is_full(const struct answer *a, size_t len);
 /* Room for a row of LEN bytes in the page, or NULL when the page is full (then a.more is set). The first row
  * always fits. */
 uint8_t *answer_room(struct answer *a, size_t len);
-/* Adds what was written there, LEN bytes, as the row of page key KEY (copied). */
+/* Adds what was written there, LEN bytes, as the row of page key KEY (copied), as far as filter.h lets it through. */
 void answer_add(struct answer *a, uint8_t *row, size_t len, const void *key, size_t key_len);
 /* Both for the message M. 0 or ANSWER_FULL. */
 int answer_add_message(struct answer *a, const ProtobufCMessage *m, const void *key, size_t key_len);
@@ -57,6 +59,7 @@ int answer_find_job(struct answer *a, uint32_t id, Mu__JobRow **ret);
 int answer_find_job_at(struct answer *a, uint32_t id, uint64_t pos, Mu__JobRow **ret);
 int answer_plain(struct answer *a, struct mu_view key, struct mu_view row);
 struct mu_view answer_page_key(const struct answer *a);
+bool answer_wants_address(const struct answer *a); /* of some nodes, without their state */
 bool answer_on_nodes(const struct answer *a, struct mu_view node_list);
 
 bool answer_any_text(char *const *texts, size_t count, struct mu_view value);

@@ -5,8 +5,8 @@
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "query/read/answer.h"
+#include "query/read/filter.h"
 #include "query/read/members.h"
-#include "query/read/private.h"
 #include "query/store/archive.h"
 #include "query/store/job_states.h"
 #include "query/store/moment_index.h"
@@ -297,16 +297,7 @@ static bool keep_decisions(struct reader *r, Mu__EventRow *row)
 		return true;
 	d->n_lost = d->n_blocked = d->n_taken = d->n_seen = 0;
 	d->has_cursor_in = d->has_cursor_out = d->has_cursor_priority = 0;
-	for (size_t i = 0; i < d->n_preempt && answer_hides(r->a, VIEW_PRIVATE_JOBS); i++)
-		d->preempt[i]->has_by = 0;
 	return kept > 0;
-}
-
-/* A step's detail can name the job that preempted it. */
-static void hide_step_details(const struct reader *r, Mu__StepRow **steps, size_t count)
-{
-	for (size_t i = 0; i < count && answer_hides(r->a, VIEW_PRIVATE_JOBS); i++)
-		steps[i]->detail = NULL;
 }
 
 static bool keep_submission(struct reader *r, Mu__EventRow *row)
@@ -361,13 +352,6 @@ static bool keep_end(struct reader *r, Mu__EventRow *row)
 {
 	if (!r->a->caller->operator)
 		row->event->attempt_ended->drain = NULL;
-	hide_step_details(r, row->event->attempt_ended->step, row->event->attempt_ended->n_step);
-	return keep_jobs(r, row);
-}
-
-static bool keep_steps(struct reader *r, Mu__EventRow *row)
-{
-	hide_step_details(r, row->event->steps_reported->step, row->event->steps_reported->n_step);
 	return keep_jobs(r, row);
 }
 
@@ -554,7 +538,11 @@ int query_events(struct view *v, const Mu__Query *query, const struct query_call
 	a.limit = PAGE_BYTES;
 	code = query_rights_load(v, NULL, query, caller, arena, &a.rights, err);
 	if (code == 0)
+		code = answer_filter_open(&a);
+	if (code == 0)
 		code = answer_events(&a);
+	if (code == 0)
+		code = a.filter_code;
 	ret->row = a.row;
 	ret->n_row = a.count;
 	ret->has_pos = ret->has_now_usec = 1;

@@ -6,32 +6,6 @@
 #include "query/read/queue_excerpt.h"
 #include "sched/why.h"
 
-/* The jobs that the caller may not see become one holder without a name. */
-static void hide_holders(struct answer *a, Mu__GpuType *type)
-{
-	Mu__GpuHolder others = MU__GPU_HOLDER__INIT;
-	size_t kept = 0;
-
-	for (size_t i = 0; i < type->n_holder; i++)
-		if (answer_may_see(a, type->holder[i]->uid, type->holder[i]->account))
-			type->holder[kept++] = type->holder[i];
-		else
-			others.gpus += type->holder[i]->gpus;
-	others.has_gpus = true;
-	if (kept < type->n_holder && !answer_hides(a, VIEW_PRIVATE_NODES))
-		type->holder[kept++] = mu_arena_dup(a->arena, &others, sizeof others);
-	type->n_holder = kept;
-}
-
-/* The offers stay, because sbatch --test-only tells anybody as much. So does the count of reserved GPUs, which sinfo shows. */
-static void hide_private(struct answer *a, Mu__GpuType *type)
-{
-	hide_holders(a, type);
-	if (answer_hides(a, VIEW_PRIVATE_NODES))
-		type->has_total = type->has_free = type->has_reserved = type->has_out_of_service =
-		    type->has_used = false;
-}
-
 int answer_gpus(struct answer *a)
 {
 	MU_CLEANUP(queue_excerpt_done) struct queue_excerpt excerpt = {0};
@@ -59,7 +33,5 @@ int answer_gpus(struct answer *a)
 				     &steps_left, a->arena, &row, a->err);
 	if (code)
 		return code;
-	for (size_t i = 0; i < row.n_type; i++)
-		hide_private(a, row.type[i]);
 	return answer_add_message(a, &row.base, "", 1);
 }

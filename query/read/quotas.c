@@ -91,7 +91,6 @@ int answer_quotas(struct answer *a)
 		return code;
 	size_t count = sch_quota_report_all(quotas.ledger, &uses);
 
-	count = query_redact_quotas(&a->rights, uses, count);
 	for (size_t i = after.len == sizeof(uint32_t) ? mu_get_be32(after.data) : 0; i < count; i++) {
 		uint8_t key[sizeof(uint32_t)];
 

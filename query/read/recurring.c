@@ -18,7 +18,8 @@ static void restore_values(const char *text, const char *original, struct mu_buf
 		len += text[len] == '\n';
 		original_len += original[original_len] == '\n';
 		mu_buf_reset(&masked);
-		(void)mu_export_mask((struct mu_view){(const uint8_t *)original, original_len}, MU_EXPORT_TABLE, &masked);
+		(void)mu_export_mask((struct mu_view){(const uint8_t *)original, original_len},
+				     MU_EXPORT_TABLE, &masked);
 		mu_buf_add(out, text, len > masked.len ? len - masked.len : 0);
 		mu_buf_add(out, original, original_len);
 		text += len;

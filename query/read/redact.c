@@ -3,12 +3,13 @@
 
 #include <string.h>
 
-#include "proto/schema/pb.h"
 #include "proto/schema/released_text.h"
 #include "proto/value/states.h"
+#include "proto/value/trace.h"
+#include "query/read/private.h"
 
 /* The detail of a PREEMPTED run has the ID of the other job (sched/job/preempt.c). */
-static void redact_detail(char **detail, bool preempted)
+void query_redact_detail(char **detail, bool preempted)
 {
 	if (*detail && (preempted || mu_released_names_preemptor(*detail)))
 		*detail = "preempted by another job";
@@ -22,9 +23,9 @@ void query_redact_job(Mu__JobRow *job)
 	job->has_reclaim_by = 0;
 	if (job->reclaimed_for)
 		job->reclaimed_for = "";
-	redact_detail(&job->end_detail, job->preempt_end_usec && !job->failed_node);
-	redact_detail(&job->reason_detail,
-		      job->preempt_end_usec && !job->failed_node && mu_job_state_ended(job->state));
+	query_redact_detail(&job->end_detail, job->preempt_end_usec && !job->failed_node);
+	query_redact_detail(&job->reason_detail,
+			    job->preempt_end_usec && !job->failed_node && mu_job_state_ended(job->state));
 }
 
 static void redact_job(const struct query_rights *r, void *row)
@@ -33,47 +34,10 @@ static void redact_job(const struct query_rights *r, void *row)
 		query_redact_job(row);
 }
 
-static void redact_history(const struct query_rights *r, void *row)
-{
-	Mu__HistRow *record = row;
-
-	redact_job(r, record->job);
-	for (size_t i = 0; i < record->n_step; i++)
-		redact_detail(&record->step[i]->detail, false);
-}
-
 static void redact_moment(const struct query_rights *r, void *row)
 {
 	if (row)
 		redact_job(r, ((Mu__Moment *)row)->job);
-}
-
-static void redact_node(const struct query_rights *r, void *row)
-{
-	Mu__NodeRow *node = row;
-
-	node->n_job = node->n_failed_job = node->n_failure = node->n_run_phase = 0;
-	node->has_suspect_job = 0;
-	node->has_auto_drain_uid = node->has_failure_uid = node->has_drain_withheld_job = 0;
-}
-
-static void redact_account(const struct query_rights *r, void *row)
-{
-	Mu__AccountRow *account = row;
-	size_t kept = 0;
-
-	for (size_t i = 0; i < account->n_coordinator; i++)
-		if (query_coordinates(r, account->name) || query_is_caller(r, account->coordinator[i]))
-			account->coordinator[kept++] = account->coordinator[i];
-	account->n_coordinator = kept;
-}
-
-static void redact_association(const struct query_rights *r, void *row)
-{
-	Mu__AssocRow *assoc = row;
-
-	if (!query_sees_usage(r, assoc->account, assoc->user))
-		assoc->n_used = assoc->has_used_usec = assoc->has_fair = 0;
 }
 
 size_t query_redact_quotas(const struct query_rights *r, Mu__QuotaUse **list, size_t count)
@@ -209,23 +173,29 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 		wait->has_preempted_by = 0;
 		if (wait->reclaimed_for)
 			wait->reclaimed_for = "";
-		redact_detail(&wait->detail, false);
-		redact_detail(&wait->last_failure, wait->preempted_by);
+		query_redact_detail(&wait->detail, false);
+		query_redact_detail(&wait->last_failure, wait->preempted_by);
 	}
-	if (r->hidden & VIEW_PRIVATE_NODES) {
-		wait->n_away = wait->n_idle = wait->has_away_count = 0;
+	if (r->hidden & VIEW_PRIVATE_NODES)
+		wait->n_away = wait->has_away_count = 0;
+	if (r->hidden & (VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS)) {
+		wait->n_idle = 0;
 		if (wait->blocks)
 			wait->blocks->n_block = wait->blocks->has_block_count = 0;
 	}
+	for (size_t i = 0; i < wait->n_idle && r->hidden & (VIEW_PRIVATE_RESERVATIONS | VIEW_PRIVATE_JOBS);
+	     i++) {
+		wait->idle[i]->node_list = NULL;
+		for (size_t k = 0; k < wait->idle[i]->n_reservation; k++)
+			wait->idle[i]->reservation[k]->node_list = NULL;
+	}
 }
 
-static void redact_why(const struct query_rights *r, void *row)
+static void redact_why(const struct query_rights *r, Mu__WhyRow *why)
 {
-	Mu__WhyRow *why = row;
 	struct query_rights past = *r;
 
-	if (r->hidden & VIEW_PRIVATE_EVENTS) /* That is the history of nodes. */
-		past.hidden |= VIEW_PRIVATE_NODES;
+	past.hidden = query_hidden_in_past(r);
 	for (size_t i = 0; why->story && i < why->story->n_share; i++)
 		for (size_t k = 0; k < why->story->share[i]->n_detail; k++)
 			redact_obstacle(&past, why->job, why->story->share[i]->detail[k]->obstacle);
@@ -235,7 +205,7 @@ static void redact_why(const struct query_rights *r, void *row)
 	redact_wait(r, why->job, why->wait);
 	for (size_t i = 0; i < why->n_span; i++) {
 		if (r->hidden & VIEW_PRIVATE_JOBS)
-			redact_detail(&why->span[i]->detail, false);
+			query_redact_detail(&why->span[i]->detail, false);
 		redact_moment(r, why->span[i]->by);
 		redact_wait(&past, why->job, why->span[i]->wait);
 	}
@@ -248,45 +218,168 @@ static void redact_why(const struct query_rights *r, void *row)
 	}
 }
 
-static const struct rule {
-	Mu__What what;
-	unsigned hidden; /* the rule applies if any of these is hidden */
-	const ProtobufCMessageDescriptor *type;
-	void (*redact)(const struct query_rights *r, void *row);
-} rules[] = {
-    {MU__WHAT__WHAT_JOBS, VIEW_PRIVATE_JOBS, &mu__job_row__descriptor, redact_job},
-    {MU__WHAT__WHAT_ACCT, VIEW_PRIVATE_JOBS, &mu__hist_row__descriptor, redact_history},
-    {MU__WHAT__WHAT_MOMENTS, VIEW_PRIVATE_JOBS, &mu__moment__descriptor, redact_moment},
-    {MU__WHAT__WHAT_NODES, VIEW_PRIVATE_JOBS, &mu__node_row__descriptor, redact_node},
-    {MU__WHAT__WHAT_ACCOUNTS, VIEW_PRIVATE_USERS, &mu__account_row__descriptor, redact_account},
-    {MU__WHAT__WHAT_ASSOCS, VIEW_PRIVATE_USAGE, &mu__assoc_row__descriptor, redact_association},
-    {MU__WHAT__WHAT_WHY, ~0u, &mu__why_row__descriptor, redact_why},
-};
-
-static int apply_rule(struct answer *a, const struct rule *rule)
+static int may_see_job(struct answer *a, uint32_t id, bool *ret)
 {
-	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+	Mu__JobRow *job = NULL;
+	int code = answer_find_job(a, id, &job);
 
-	for (size_t i = 0; i < a->count; i++) {
-		ProtobufCBinaryData *bytes = &a->row[i];
-		ProtobufCMessage *row = mu_pb_unpack(rule->type, bytes->data, bytes->len, &scratch);
-
-		if (!row)
-			return mu_fail(a->err, MU_ECORRUPT, "a row of the query database cannot be decoded");
-		rule->redact(&a->rights, row);
-		size_t len = protobuf_c_message_get_packed_size(row);
-		if (len > bytes->len)
-			bytes->data = mu_arena_alloc(a->arena, len);
-		bytes->len = protobuf_c_message_pack(row, bytes->data);
-		mu_arena_reset(&scratch);
-	}
-	return 0;
+	*ret = job && answer_may_see(a, job->uid, job->account);
+	return code;
 }
 
-int answer_redact(struct answer *a)
+/* A job may depend on one that its owner cannot see. */
+static int hide_dependency(struct answer *a, Mu__Obstacle *o)
 {
-	for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++)
-		if (rules[i].what == a->query->what && rules[i].hidden & a->rights.hidden)
-			return apply_rule(a, &rules[i]);
-	return 0;
+	bool parent = false, root = false, failed = false;
+	int code = may_see_job(a, o->item->job, &parent);
+
+	if (code == 0 && o->root)
+		code = may_see_job(a, o->root->job, &root);
+	if (code == 0 && o->failed)
+		code = may_see_job(a, o->failed->job, &failed);
+	if (!parent)
+		o->item->has_state = 0;
+	if (!parent || !root)
+		o->root = NULL;
+	if (!parent)
+		o->has_lifted_usec = o->has_until_usec = o->has_whole_array = 0;
+	if (!o->root) {
+		o->root_wait = NULL;
+		o->has_root_never = 0;
+	}
+	if (!o->root || !failed)
+		o->failed = NULL;
+	return code;
+}
+
+static int hide_dependencies(struct answer *a, const Mu__WaitRow *wait)
+{
+	int code = 0;
+
+	for (size_t i = 0; wait && i < wait->n_obstacle && code == 0; i++) {
+		if (wait->obstacle[i]->item)
+			code = hide_dependency(a, wait->obstacle[i]);
+		if (code == 0)
+			code = hide_dependencies(a, wait->obstacle[i]->root_wait);
+	}
+	return code;
+}
+
+static int hide_all_dependencies(struct answer *a, const Mu__WhyRow *why)
+{
+	int code = hide_dependencies(a, why->wait);
+
+	for (size_t i = 0; code == 0 && i < why->n_span; i++)
+		code = hide_dependencies(a, why->span[i]->wait);
+	if (code == 0 && why->before)
+		code = hide_dependencies(a, why->before->wait);
+	for (size_t i = 0; why->story && i < why->story->n_share; i++) {
+		const Mu__WaitPart *share = why->story->share[i];
+
+		for (size_t k = 0; code == 0 && k < share->n_detail; k++)
+			if (share->detail[k]->obstacle->item)
+				code = hide_dependency(a, share->detail[k]->obstacle);
+	}
+	return code;
+}
+
+int answer_redact_why(struct answer *a, Mu__WhyRow *why)
+{
+	int code = answer_hides(a, VIEW_PRIVATE_JOBS) ? hide_all_dependencies(a, why) : 0;
+
+	redact_why(&a->rights, why);
+	return code;
+}
+
+/* ---- decisions ---- */
+
+static void hide_details(Mu__TraceFact *fact)
+{
+	fact->name = fact->detail = fact->node_list = NULL;
+	fact->has_time_usec = false;
+}
+
+/* ACCOUNT is NULL for a group of several. */
+static bool may_see_usage(const struct answer *a, const char *account)
+{
+	return query_sees_usage(&a->rights, account, NULL) &&
+	       query_sees_association(&a->rights, account, NULL);
+}
+
+/* What an account has borrowed is part of its usage. */
+static void hide_usage(Mu__TraceFact *fact)
+{
+	hide_details(fact);
+	if (fact->cause == TRACE_BEYOND_BORROWED || fact->cause == TRACE_NOT_BORROWING)
+		fact->cause = TRACE_SPARED_PRIVATE;
+}
+
+/* False if nothing of FACT may be shown. The tracer has left out the private jobs. */
+static bool redact_fact(const struct answer *a, Mu__TraceFact *fact)
+{
+	const struct mu_trace_row *row = mu_trace_row(fact->cause);
+	enum mu_trace_private kind = row ? row->private_data : MU_TRACE_PRIVATE_NONE;
+
+	if (fact->node_count &&
+	    query_hidden_in_past(&a->rights) & (VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS))
+		return false;
+	if (fact->cause == TRACE_HIGHER_RANK && answer_hides(a, VIEW_PRIVATE_PARTITIONS))
+		fact->has_value = fact->has_chosen_value = false;
+	if (kind == MU_TRACE_PRIVATE_RESERVATIONS && answer_hides(a, VIEW_PRIVATE_RESERVATIONS))
+		hide_details(fact);
+	if (kind == MU_TRACE_PRIVATE_JOBS && !fact->n_job && answer_hides(a, VIEW_PRIVATE_JOBS))
+		hide_details(fact);
+	if (kind == MU_TRACE_PRIVATE_USAGE && !may_see_usage(a, fact->name))
+		hide_usage(fact);
+	return true;
+}
+
+static void redact_action(const struct answer *a, Mu__TracedAction *action)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < action->n_fact; i++)
+		if (redact_fact(a, action->fact[i]))
+			action->fact[kept++] = action->fact[i];
+	action->n_fact = kept;
+}
+
+void answer_redact_trace(const struct answer *a, Mu__DecisionTrace *trace)
+{
+	for (size_t i = 0; i < trace->n_action; i++)
+		redact_action(a, trace->action[i]);
+}
+
+/* ---- free GPUs ---- */
+
+/* The jobs that the caller may not see become one holder without a name. */
+static void hide_holders(struct answer *a, Mu__GpuType *type)
+{
+	Mu__GpuHolder others = MU__GPU_HOLDER__INIT;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < type->n_holder; i++)
+		if (answer_may_see(a, type->holder[i]->uid, type->holder[i]->account))
+			type->holder[kept++] = type->holder[i];
+		else
+			others.gpus += type->holder[i]->gpus;
+	others.has_gpus = true;
+	if (kept < type->n_holder && !answer_hides(a, VIEW_PRIVATE_NODES))
+		type->holder[kept++] = mu_arena_dup(a->arena, &others, sizeof others);
+	type->n_holder = kept;
+}
+
+/* The offers stay, because sbatch --test-only tells anybody as much. So does the count of reserved GPUs, which sinfo shows. */
+static void hide_gpu_type(struct answer *a, Mu__GpuType *type)
+{
+	hide_holders(a, type);
+	if (answer_hides(a, VIEW_PRIVATE_NODES))
+		type->has_total = type->has_free = type->has_reserved = type->has_out_of_service =
+		    type->has_used = false;
+}
+
+void answer_redact_gpus(struct answer *a, Mu__GpusRow *row)
+{
+	for (size_t i = 0; i < row->n_type; i++)
+		hide_gpu_type(a, row->type[i]);
 }

@@ -4,8 +4,13 @@
 
 #include "query/read/answer.h"
 
-/* Rewrites the finished page of A. 0, or MU_ECORRUPT for a row that does not decode. */
-int answer_redact(struct answer *a);
+/* These three are rules of filter.c. The first returns 0 or a database error. */
+int answer_redact_why(struct answer *a, Mu__WhyRow *why);
+void answer_redact_trace(const struct answer *a, Mu__DecisionTrace *trace);
+void answer_redact_gpus(struct answer *a, Mu__GpusRow *row);
+
+/* Replaces a DETAIL that names the job which preempted this one. PREEMPTED: it certainly does. */
+void query_redact_detail(char **detail, bool preempted);
 
 /* Removes the references to other jobs from JOB, for a caller from whom jobs are hidden. */
 void query_redact_job(Mu__JobRow *job);

@@ -153,6 +153,11 @@ void query_rights_done(struct query_rights *r)
 	mu_map_clear(&r->parent);
 }
 
+unsigned query_hidden_in_past(const struct query_rights *r)
+{
+	return r->hidden & VIEW_PRIVATE_EVENTS ? r->hidden | VIEW_PRIVATE_NODES : r->hidden;
+}
+
 bool query_is_caller(const struct query_rights *r, const char *user)
 {
 	return user && r->caller.user && strcmp(user, r->caller.user) == 0;
@@ -252,4 +257,45 @@ bool query_sees_association(const struct query_rights *r, const char *account, c
 bool query_sees_usage(const struct query_rights *r, const char *account, const char *user)
 {
 	return !(r->hidden & VIEW_PRIVATE_USAGE) || query_is_caller(r, user) || query_coordinates(r, account);
+}
+
+static bool admits_user(const struct query_rights *r, const Mu__ReservationRow *v)
+{
+	bool listed = false;
+
+	for (size_t i = 0; i < v->n_user && !listed; i++)
+		listed = query_is_caller(r, v->user[i]);
+	return !v->n_user || listed != v->deny_users;
+}
+
+static bool admits_account(const struct query_rights *r, const Mu__ReservationRow *v)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+
+	for (const char *own; (own = mu_map_seek(&r->member, key, len, key != NULL, &key, &len));) {
+		bool listed = false;
+
+		for (size_t i = 0; i < v->n_account && !listed; i++)
+			listed = query_account_within(r, own, v->account[i]);
+		if (listed != v->deny_accounts)
+			return true;
+	}
+	return !v->n_account || (v->deny_accounts && !r->member.count);
+}
+
+static bool admits_group(const struct query_caller *caller, const Mu__ReservationRow *v)
+{
+	for (size_t i = 0; i < caller->group_count; i++)
+		for (size_t k = 0; k < v->n_gid; k++)
+			if (v->gid[k] == caller->groups[i])
+				return true;
+	return !v->n_gid;
+}
+
+/* A private reservation is shown to those who can use it: they must match each of its lists. */
+bool query_sees_reservation(const struct query_rights *r, const Mu__ReservationRow *v)
+{
+	return !(r->hidden & VIEW_PRIVATE_RESERVATIONS) ||
+	       (admits_user(r, v) && admits_account(r, v) && admits_group(&r->caller, v));
 }

@@ -6,6 +6,7 @@
 #define QUERY_READ_RIGHTS_H
 
 #include "proto/base/map.h"
+#include "proto/schema/reservation.pb-c.h"
 #include "query/read/rows.h"
 #include "query/read/source.h"
 
@@ -31,6 +32,9 @@ int query_rights_load_coordinated(struct view *v, const struct query_caller *cal
 				  struct query_rights *ret, struct mu_err *err);
 void query_rights_done(struct query_rights *r);
 
+/* What is private for this caller of a past moment. With PrivateData=events, that includes the nodes. */
+unsigned query_hidden_in_past(const struct query_rights *r);
+
 /* USER and ACCOUNT may be NULL in the following. An association without a user is its account's own. */
 bool query_is_caller(const struct query_rights *r, const char *user);
 bool query_coordinates(const struct query_rights *r, const char *account);
@@ -42,5 +46,6 @@ bool query_sees_job(const struct query_rights *r, uint32_t uid, struct mu_view a
 bool query_sees_account(const struct query_rights *r, const char *account);
 bool query_sees_association(const struct query_rights *r, const char *account, const char *user);
 bool query_sees_usage(const struct query_rights *r, const char *account, const char *user);
+bool query_sees_reservation(const struct query_rights *r, const Mu__ReservationRow *v);
 
 #endif

@@ -10,6 +10,7 @@
 #include "proto/value/states.h"
 #include "query/read/acct.h"
 #include "query/read/dependency.h"
+#include "query/read/filter.h"
 #include "query/read/gpus.h"
 #include "query/read/job_walk.h"
 #include "query/read/members.h"
@@ -19,7 +20,6 @@
 #include "query/read/quota_usage.h"
 #include "query/read/quotas.h"
 #include "query/read/recurring.h"
-#include "query/read/redact.h"
 #include "query/read/shares.h"
 #include "query/read/starts.h"
 #include "query/read/usage.h"
@@ -321,11 +321,6 @@ struct node_walk {
 	struct mu_map *members; /* NULL: no partition asked for */
 };
 
-static bool wants_address(const struct answer *a)
-{
-	return a->query->slim && a->nodes.count;
-}
-
 /* How to reach a node, without its state: srun needs this even where nodes are private. */
 static int add_address(struct answer *a, struct mu_view key, struct mu_view row)
 {
@@ -344,7 +339,7 @@ static int add_node(void *arg, struct mu_view key, struct mu_view row, struct mu
 
 	if (w->members && !mu_map_get(w->members, key.data, key.len))
 		return 0;
-	return wants_address(w->a) ? add_address(w->a, key, row) : answer_plain(w->a, key, row);
+	return answer_wants_address(w->a) ? add_address(w->a, key, row) : answer_plain(w->a, key, row);
 }
 
 static int nodes_by_name(struct node_walk *w)
@@ -371,8 +366,6 @@ static int answer_nodes(struct answer *a)
 	struct node_walk nodes = {.a = a};
 	int code = 0;
 
-	if (answer_hides(a, VIEW_PRIVATE_NODES) && !wants_address(a))
-		return 0;
 	if (a->query->n_partition) {
 		code = source_each(&a->source, SCH_ROW_PARTITION, (struct mu_view){0}, (struct mu_view){0},
 				   add_members, &partitions, a->err);
@@ -435,8 +428,6 @@ static int answer_what(struct answer *a)
 	case MU__WHAT__WHAT_NODES:
 		return answer_nodes(a);
 	case MU__WHAT__WHAT_PARTITIONS:
-		if (answer_hides(a, VIEW_PRIVATE_PARTITIONS))
-			return 0;
 		return answer_all(a, SCH_ROW_PARTITION, add_partition);
 	case MU__WHAT__WHAT_CONFIG:
 		return answer_all(a, SCH_ROW_CONFIG, add_config);
@@ -449,11 +440,15 @@ static int answer_what(struct answer *a)
 			return mu_fail(a->err, MU_EPERM, "only operators can list node keys");
 		return answer_all(a, SCH_ROW_NODE_KEY, answer_add_any);
 	case MU__WHAT__WHAT_ACCOUNTS:
+		return answer_all_rows(a, SCH_ROW_ACCOUNT);
 	case MU__WHAT__WHAT_USERS:
+		return answer_all_rows(a, SCH_ROW_USER);
 	case MU__WHAT__WHAT_ASSOCS:
+		return answer_all_rows(a, SCH_ROW_ASSOC);
 	case MU__WHAT__WHAT_CATALOG:
+		return answer_all_rows(a, SCH_ROW_CATALOG);
 	case MU__WHAT__WHAT_QOS:
-		return answer_people(a);
+		return answer_all_rows(a, SCH_ROW_QOS);
 	case MU__WHAT__WHAT_MOMENTS:
 		return answer_moments(a);
 	case MU__WHAT__WHAT_ACTS:
@@ -478,7 +473,7 @@ static int answer_what(struct answer *a)
 	case MU__WHAT__WHAT_TRIGGERS:
 		return answer_triggers(a);
 	case MU__WHAT__WHAT_RESERVATIONS:
-		return answer_reservations(a);
+		return answer_all_rows(a, SCH_ROW_RESERVATION);
 	case MU__WHAT__WHAT_SHARES:
 	case MU__WHAT__WHAT_PRIORITY:
 		return answer_computed(a);
@@ -589,6 +584,23 @@ static int open_source(struct view *v, const struct live *preview, const Mu__Que
 	return source_open_rows(v, query->at, ret, err);
 }
 
+/* The nodes of a past moment are their history. A listing that does not need the past gets the present ones instead. */
+static int settle_moment(struct answer *a)
+{
+	struct view *v = a->source.v;
+
+	if (!a->source.past && !a->source.has_past_rows)
+		return 0;
+	unsigned hidden = query_hidden_in_past(&a->rights);
+
+	if (a->query->what == MU__WHAT__WHAT_NODES && hidden != a->rights.hidden && !a->query->needs_past) {
+		source_close(&a->source);
+		return source_open_rows(v, NULL, &a->source, a->err);
+	}
+	a->rights.hidden = hidden;
+	return 0;
+}
+
 int query_rows(struct view *v, const Mu__Query *query, const struct query_caller *caller,
 	       struct mu_arena *arena, Mu__Rows *ret, struct mu_err *err)
 {
@@ -608,6 +620,10 @@ int query_preview_rows(struct view *v, const struct live *preview, const Mu__Que
 		a.limit = ANSWER_PAGE_MAX;
 	code = query_rights_load(v, preview, query, caller, arena, &a.rights, err);
 	if (code == 0)
+		code = settle_moment(&a);
+	if (code == 0)
+		code = answer_filter_open(&a);
+	if (code == 0)
 		code = expand_nodes(&a);
 	if (code == 0 && query->skip_hidden && !a.caller->operator)
 		code = source_each(&a.source, SCH_ROW_PARTITION, (struct mu_view){0}, (struct mu_view){0},
@@ -615,7 +631,7 @@ int query_preview_rows(struct view *v, const struct live *preview, const Mu__Que
 	if (code == 0)
 		code = answer_what(&a);
 	if (code == 0 || code == ANSWER_FULL)
-		code = answer_redact(&a);
+		code = a.filter_code;
 	if (code == 0) {
 		mu__rows__init(ret);
 		ret->row = a.row;

@@ -6,9 +6,7 @@
 
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
-#include "proto/value/trace.h"
 #include "query/read/moment.h"
-#include "query/read/private.h"
 #include "query/store/archive.h"
 #include "query/store/past.h"
 #include "sched/trace.h"
@@ -62,56 +60,6 @@ static bool may_see_job(const void *arg, uint32_t uid, const char *account)
 	return answer_may_see(arg, uid, account);
 }
 
-static void hide_details(Mu__TraceFact *fact)
-{
-	fact->name = fact->detail = fact->node_list = NULL;
-	fact->has_time_usec = false;
-}
-
-/* ACCOUNT is NULL for a group of several. */
-static bool may_see_usage(const struct answer *a, const char *account)
-{
-	return query_sees_usage(&a->rights, account, NULL) &&
-	       query_sees_association(&a->rights, account, NULL);
-}
-
-/* What an account has borrowed is part of its usage. */
-static void hide_usage(Mu__TraceFact *fact)
-{
-	hide_details(fact);
-	if (fact->cause == TRACE_BEYOND_BORROWED || fact->cause == TRACE_NOT_BORROWING)
-		fact->cause = TRACE_SPARED_PRIVATE;
-}
-
-/* False if nothing of FACT may be shown. The tracer has left out the private jobs. */
-static bool redact_fact(const struct answer *a, Mu__TraceFact *fact)
-{
-	const struct mu_trace_row *row = mu_trace_row(fact->cause);
-	enum mu_trace_private kind = row ? row->private_data : MU_TRACE_PRIVATE_NONE;
-
-	if (fact->node_count && answer_hides(a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS))
-		return false;
-	if (fact->cause == TRACE_HIGHER_RANK && answer_hides(a, VIEW_PRIVATE_PARTITIONS))
-		fact->has_value = fact->has_chosen_value = false;
-	if (kind == MU_TRACE_PRIVATE_RESERVATIONS && answer_hides(a, VIEW_PRIVATE_RESERVATIONS))
-		hide_details(fact);
-	if (kind == MU_TRACE_PRIVATE_JOBS && !fact->n_job && answer_hides(a, VIEW_PRIVATE_JOBS))
-		hide_details(fact);
-	if (kind == MU_TRACE_PRIVATE_USAGE && !may_see_usage(a, fact->name))
-		hide_usage(fact);
-	return true;
-}
-
-static void redact_action(const struct answer *a, Mu__TracedAction *action)
-{
-	size_t kept = 0;
-
-	for (size_t i = 0; i < action->n_fact; i++)
-		if (redact_fact(a, action->fact[i]))
-			action->fact[kept++] = action->fact[i];
-	action->n_fact = kept;
-}
-
 /* ---- rows ---- */
 
 static int replay(struct answer *a, const Mu__Decided *logged, const Mu__JobRow *job, Mu__DecisionTrace *row)
@@ -136,8 +84,6 @@ static int replay(struct answer *a, const Mu__Decided *logged, const Mu__JobRow 
 		return code == MU_ENOENT ? 0 : code;
 	sch_trace(past->state, &(struct sch_trace_request){logged, job, may_see_job, a}, a->arena, row);
 	view__past_put(a->source.v, past);
-	for (size_t i = 0; i < row->n_action; i++)
-		redact_action(a, row->action[i]);
 	return 0;
 }
 

@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "query/read/private.h"
-
 void usage_add(struct mu_arena *arena, Mu__TresCount ***list, size_t *count, const char *tres, int64_t amount)
 {
 	if (!amount)
@@ -64,8 +62,6 @@ int64_t usage_known_until_usec(const struct answer *a)
 
 int usage_send(struct answer *a, const Mu__UsageRow *r)
 {
-	if (r->node && answer_hides(a, VIEW_PRIVATE_NODES))
-		return 0;
 	uint8_t key[1] = {0};
 	size_t len = protobuf_c_message_get_packed_size(&r->base);
 	uint8_t *room = mu_arena_alloc(a->arena, len ? len : 1);

@@ -141,40 +141,6 @@ static int need_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
 	return 0;
 }
 
-static int may_see_job(struct answer *a, uint32_t id, bool *ret)
-{
-	Mu__JobRow *job = NULL;
-	int code = answer_find_job(a, id, &job);
-
-	*ret = job && answer_may_see(a, job->uid, job->account);
-	return code;
-}
-
-/* A job may depend on one that its owner cannot see. */
-static int hide_dependency(struct answer *a, Mu__Obstacle *o)
-{
-	bool parent = false, root = false, failed = false;
-	int code = may_see_job(a, o->item->job, &parent);
-
-	if (code == 0 && o->root)
-		code = may_see_job(a, o->root->job, &root);
-	if (code == 0 && o->failed)
-		code = may_see_job(a, o->failed->job, &failed);
-	if (!parent)
-		o->item->has_state = 0;
-	if (!parent || !root)
-		o->root = NULL;
-	if (!parent)
-		o->has_lifted_usec = o->has_until_usec = o->has_whole_array = 0;
-	if (!o->root) {
-		o->root_wait = NULL;
-		o->has_root_never = 0;
-	}
-	if (!o->root || !failed)
-		o->failed = NULL;
-	return code;
-}
-
 /* A job that has ended may have left the state. */
 static int find_parent_state(struct answer *a, Mu__WaitItem *item)
 {
@@ -197,39 +163,6 @@ static int complete_dependencies(struct answer *a, const Mu__WaitRow *wait)
 		if (item && item->never && !item->has_state)
 			code = find_parent_state(a, item);
 	}
-	return code;
-}
-
-static int hide_private(struct answer *a, Mu__WaitRow *wait)
-{
-	int code = 0;
-
-	if (!wait)
-		return 0;
-	if (answer_hides(a, VIEW_PRIVATE_PARTITIONS))
-		wait->n_idle = 0;
-	if (wait->blocks && answer_hides(a, VIEW_PRIVATE_PARTITIONS))
-		wait->blocks->n_block = wait->blocks->has_block_count = 0;
-	for (size_t i = 0; i < wait->n_idle && answer_hides(a, VIEW_PRIVATE_RESERVATIONS | VIEW_PRIVATE_JOBS); i++) {
-		wait->idle[i]->node_list = NULL;
-		for (size_t k = 0; k < wait->idle[i]->n_reservation; k++)
-			wait->idle[i]->reservation[k]->node_list = NULL;
-	}
-	for (size_t i = 0; i < wait->n_obstacle && code == 0 && answer_hides(a, VIEW_PRIVATE_JOBS); i++)
-		if (wait->obstacle[i]->item)
-			code = hide_dependency(a, wait->obstacle[i]);
-	for (size_t i = 0; i < wait->n_obstacle && code == 0; i++)
-		code = hide_private(a, wait->obstacle[i]->root_wait);
-	return code;
-}
-
-static int hide_private_share(struct answer *a, const Mu__WaitPart *share)
-{
-	int code = 0;
-
-	for (size_t i = 0; i < share->n_detail && code == 0 && answer_hides(a, VIEW_PRIVATE_JOBS); i++)
-		if (share->detail[i]->obstacle->item)
-			code = hide_dependency(a, share->detail[i]->obstacle);
 	return code;
 }
 
@@ -693,8 +626,6 @@ int answer_why(struct answer *a)
 	w.id = a->query->job[0];
 	/* While a batch is being stored, the rows in memory may be a moment away from the answer's position. */
 	w.has_present = !a->source.past && !a->source.v->read_only && a->source.live.pos;
-	if (a->source.past && a->rights.hidden & VIEW_PRIVATE_EVENTS) /* That is the history of nodes. */
-		a->rights.hidden |= VIEW_PRIVATE_NODES;
 	mu__why_row__init(&w.row);
 	code = need_job(a, w.id, &w.row.job);
 	if (code == 0)
@@ -730,16 +661,8 @@ int answer_why(struct answer *a)
 		code = find_run_ends(&w);
 	if (code == 0 && a->query->before)
 		code = say_before(&w, a->query->before);
-	if (code == 0)
-		code = hide_private(a, w.row.wait);
-	for (size_t i = 0; code == 0 && i < w.row.n_span; i++)
-		code = hide_private(a, w.row.span[i]->wait);
-	if (code == 0 && w.row.before)
-		code = hide_private(a, w.row.before->wait);
 	if (code == 0 && a->query->with_story)
 		code = answer_wait_story(a, w.life, w.count, w.own_pos, &w.row);
-	for (size_t i = 0; code == 0 && w.row.story && i < w.row.story->n_share; i++)
-		code = hide_private_share(a, w.row.story->share[i]);
 	if (code)
 		return code;
 	return answer_add_message(a, &w.row.base, key, sizeof key);

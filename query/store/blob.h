@@ -28,6 +28,7 @@ struct blob_pace {
 	bool is_suspended; /* the clock is in doubt: only what no job could use at any time is purged */
 };
 /* Lets go of some blobs that nobody needs any more, with the writer's lock held. Fills in blobs, due_usec and more of ROUND. */
-int view__blob_sweep(struct view *v, const struct blob_pace *pace, struct keep_round *round, struct mu_err *err);
+int view__blob_sweep(struct view *v, const struct blob_pace *pace, struct keep_round *round,
+		     struct mu_err *err);
 
 #endif

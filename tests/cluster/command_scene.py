@@ -23,6 +23,9 @@ class Scene:
             "MusterFollowerDir": t.dir + "/f", **settings})
         self.names = {"owner": USERS["owner"], "account": ACCOUNT, "state": c.dir + "/state/c1"}
         self.add_accounts(text)
+        c.run("scontrol", "update", "nodename=n2", "state=drain", "reason=hiddenpast").ok()
+        self.names["earlier"] = "@%d" % wire.digest(c.socket("c1"))[0]
+        c.run("scontrol", "update", "nodename=n2", "state=resume").ok()
         c.run("scontrol", "update", "nodename=n2", "state=drain", "reason=hiddenreason" + text).ok()
         self.names["drain"] = c.run("muster", "audit", "acts").ok().out.splitlines()[-1].split()[0]
         c.run("scontrol", "update", "nodename=n2", "comment=c" + text, "extra=e" + text).ok()
@@ -50,6 +53,7 @@ class Scene:
         os.mkdir(work)
         os.chmod(work, 0o777)
         texts = ["--" + word + text for word in ("job-name=hiddenjob", "comment=c", "wckey=w", "extra=e", "network=n", "container-id=i")]
+        texts.append("--export=ALL,TOKEN=hiddenexport")
 
         def submit(role, command, *more):
             script = c.script("#!/bin/sh\n# hiddenscript%s\n%s\n" % (text.replace("\n", ""), command), "s%d%s" % (len(names), text))
@@ -61,7 +65,7 @@ class Scene:
         c.wait_ended(names["done"])
         names["preempted"] = submit("other", "sleep 600")
         wait_until("a job to preempt", 30, lambda: c.states(names["preempted"])[names["preempted"]][0] == "RUNNING")
-        names["job"] = submit("owner", 'srun -J "$SLURM_JOB_NAME" sleep 600', "--qos=urgent")
+        names["job"] = submit("owner", 'srun --export ALL,STEP=hiddenexport -J "$SLURM_JOB_NAME" sleep 600', "--qos=urgent")
         wait_until("two seconds of usage", 30, lambda: int(c.run("sacct", "-nP", "-j", "%d.0" % names["job"], "-o", "ElapsedRaw").out) > 1)
         names["pending"] = submit("owner", "true")
         names["own"] = submit("other", "true")

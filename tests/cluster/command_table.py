@@ -2,8 +2,8 @@
 
 A new command or verb needs a row here: test_privacy fails without one. Both tests run each row against one scene, in which {job} runs,
 {pending} waits and {done} has finished, all of them {owner}'s in account {account}. {own} waits behind them and {preempted} was
-preempted by {job}; these two belong to another user. Node n2 is drained. {past} is a moment at which all this was already so, {dir} an
-empty directory.
+preempted by {job}; these two belong to another user. Node n2 is drained, and at {earlier} it was so for another reason.
+{past} is a moment at which all this was already so, {dir} an empty directory.
 
 A row is a command line, what it shows (a key of test_privacy.SECRETS) and the roles to whom it shows that. Whatever a row says, no role
 may see a secret that is not its own."""
@@ -62,6 +62,7 @@ ROWS = [
     Row("sinfo -N -o %all", "node", STAFF),
     Row("sinfo --json", "node", STAFF),
     Row("sinfo -R -o %E --at {past}", "node", STAFF),
+    Row("sinfo -R -o %E --at {earlier}", "past", STAFF),
     Row("sinfo -T", "reservation", OWNER),
     Row("sshare -a -l -P", "user", LEADS),
     Row("sshare -a -P --at {past}", "account", MEMBERS),

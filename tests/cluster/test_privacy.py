@@ -4,7 +4,7 @@ import re
 import command_table
 from command_scene import ACCOUNT, USERS, Scene
 from command_table import LEADS, MEMBERS, OWNER, ROOT, ROWS, STAFF, WINDOW, Row
-from harness import check, equal, test, wait_until
+from harness import check, equal, test
 from test_munge import Munge, far
 
 VALUES = "accounts,events,jobs,nodes,partitions,reservations,usage,users"
@@ -16,6 +16,8 @@ SECRETS = {
     "user": (r"\b{owner}\b(?!:|/)", LEADS),
     "account": (ACCOUNT, MEMBERS),
     "node": ("hiddenreason", STAFF),
+    "past": ("hiddenpast", STAFF),
+    "export": ("hiddenexport", ("owner",) + ROOT),
     "reservation": ("hiddenresv", OWNER),
 }
 # A command, what it shows to an unrelated user, and the values each of which hides that.
@@ -23,6 +25,7 @@ PROBES = [
     ("sacctmgr -P show account", ACCOUNT, "accounts"),
     ("sacctmgr -P show association", ACCOUNT, "accounts users"),
     ("sacctmgr -P show event", "hiddenreason", "events nodes"),
+    ("sinfo -R -o %E --at {earlier}", "hiddenpast", "events nodes partitions"),
     ("squeue -o %j", "hiddenjob", "jobs"),
     ("scontrol show node", "hiddenreason", "nodes"),
     ("scontrol show partition", "PartitionName=debug", "partitions"),
@@ -31,8 +34,6 @@ PROBES = [
     ("sshare -a -P", ACCOUNT, "usage accounts users"),
     ("sacctmgr -P show user", USERS["owner"], "users"),
 ]
-# Secrets that one value must keep by itself.
-KEPT_BY = {"jobs": ("job", "id"), "nodes": ("node",), "reservations": ("reservation",)}
 
 
 def secrets_seen(scene, row, role):
@@ -75,12 +76,6 @@ def test_privacy(t):
         for line, text, hidden_by in PROBES:
             if (text in scene.run(Row(line), "other")[1]) == (value in hidden_by.split()):
                 problems.append("%s, with PrivateData=%s: wrong about %s" % (line, value, text))
-        if value in KEPT_BY:
-            wait_until("the history server's configuration", 30,
-                       lambda: ("hiddenjob" in scene.run(Row("sacct -a -P -L"), "other")[1]) == (value != "jobs"))
-            for row in ROWS:
-                leaks = secrets_seen(scene, row, "other")[0].keys() & set(KEPT_BY[value])
-                problems += ["%s, with PrivateData=%s: leaks %s" % (row.line, value, name) for name in leaks]
     # Rights are today's, also for questions about the past.
     set_private_data(c, VALUES)
     c.run("sacctmgr", "-i", "delete", "coordinator", "account=faculty", "names=" + USERS["coordinator"]).ok()

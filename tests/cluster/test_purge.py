@@ -80,7 +80,8 @@ def copied_marks(t, c, marks):
 def cancel(c, job):
     """Gives the position of the cancellation."""
     c.run("scancel", job, user=USER).ok()
-    return c.run("muster", "audit", "acts").ok().out.splitlines()[-1].split()[0]
+    events = c.run("muster", "events", "--from", "@1").ok().out.splitlines()
+    return [line.split()[0] for line in events if "job_signal: cancel" in line][-1]
 
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)

@@ -193,11 +193,13 @@ Mu__Blob *ctl_blob_kept_script(ProtobufCBinaryData script, Mu__JobSpec *spec, st
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf masked = {0};
 
-	spec->has_kept_script_hash = mu_export_mask((struct mu_view){script.data, script.len}, MU_EXPORT_SCRIPT, &masked);
+	spec->has_kept_script_hash =
+	    mu_export_mask((struct mu_view){script.data, script.len}, MU_EXPORT_SCRIPT, &masked);
 	spec->kept_script_hash = (ProtobufCBinaryData){0};
 	if (!spec->has_kept_script_hash)
 		return NULL;
-	Mu__Blob *blob = ctl_blob_make((ProtobufCBinaryData){masked.len, mu_arena_dup(arena, masked.data, masked.len)}, arena);
+	Mu__Blob *blob = ctl_blob_make(
+	    (ProtobufCBinaryData){masked.len, mu_arena_dup(arena, masked.data, masked.len)}, arena);
 
 	spec->kept_script_hash = blob->hash;
 	return blob;
@@ -223,7 +225,8 @@ bool ctl_blobs_add_kept_script(struct ctl_req *req)
 
 	if (!script && ask->spec->script_hash.len) /* A restored job names what the log has already. */
 		return false;
-	Mu__Blob *kept = ctl_blob_kept_script(script ? script->data : (ProtobufCBinaryData){0}, ask->spec, &req->arena);
+	Mu__Blob *kept =
+	    ctl_blob_kept_script(script ? script->data : (ProtobufCBinaryData){0}, ask->spec, &req->arena);
 
 	if (!kept || find_blob(ask, &kept->hash))
 		return false;

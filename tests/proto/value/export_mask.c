@@ -21,7 +21,8 @@ Test(export_mask, texts)
 	    {MU_EXPORT_LINE, "srun --export A=x -y z hostname", "srun --export A ..."},
 	    {MU_EXPORT_LINE, "srun --expo=ALL, A=x hostname", "srun --expo=ALL,A ..."},
 	    {MU_EXPORT_LINE, "srun --export=ALL,A env B=1", "srun --export=ALL,A env B=1"},
-	    {MU_EXPORT_LINE, "sbatch --export-file=a=b --expedite=x=y", "sbatch --export-file=a=b --expedite=x=y"},
+	    {MU_EXPORT_LINE, "sbatch --export-file=a=b --expedite=x=y",
+	     "sbatch --export-file=a=b --expedite=x=y"},
 	    {MU_EXPORT_LINE, "a=b --export", "a=b --export"},
 	    {MU_EXPORT_SCRIPT, "#SBATCH --export=A=\"x y\",B=2 -J n\n", "#SBATCH --export=A,B -J n\n"},
 	    {MU_EXPORT_SCRIPT, "srun --export 'ALL,A=x y' a; b", "srun --export ALL,A a; b"},
@@ -29,8 +30,10 @@ Test(export_mask, texts)
 	    {MU_EXPORT_SCRIPT, "srun --export \\\n A=x\\ y,B=$(cat f) a", "srun --export \\\n A,B a"},
 	    {MU_EXPORT_SCRIPT, "srun --export=A='x\ny' a\nb", "srun --export=A a\nb"},
 	    {MU_EXPORT_SCRIPT, "#SBATCH --export=A=it's\necho 'b'", "#SBATCH --export=A\necho 'b'"},
-	    {MU_EXPORT_SCRIPT, "#PBS -v A=1,B\nawk -v a=1\nqsub -vC=2 f", "#PBS -v A,B\nawk -v a=1\nqsub -vC f"},
-	    {MU_EXPORT_TABLE, "#SCRON --export=A='x\n@daily echo 'y'\n", "#SCRON --export=A\n@daily echo 'y'\n"},
+	    {MU_EXPORT_SCRIPT, "#PBS -v A=1,B\nawk -v a=1\nqsub -vC=2 f",
+	     "#PBS -v A,B\nawk -v a=1\nqsub -vC f"},
+	    {MU_EXPORT_TABLE, "#SCRON --export=A='x\n@daily echo 'y'\n",
+	     "#SCRON --export=A\n@daily echo 'y'\n"},
 	};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 
