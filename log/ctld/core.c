@@ -369,7 +369,7 @@ static bool may_tick(struct ctl *c)
 static void speed_up_slices(struct ctl *c)
 {
 	if (c->unfinished && c->leader_ready && !c->in_flight && may_tick(c))
-		ctl_due(c);
+		ctl_due(c, ctl_keep_due_usec(c));
 }
 
 void ctl_core_round(struct ctl *c)
@@ -441,7 +441,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_silence_housekeeping(c);
 	ctl_node_stalls_housekeeping(c);
 	if (may_tick(c))
-		ctl_due(c);
+		ctl_due(c, ctl_keep_due_usec(c));
 	ctl_power_housekeeping(c);
 	ctl_time_zone_housekeeping(c);
 	ctl_cron_access_housekeeping(c);

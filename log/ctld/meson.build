@@ -5,7 +5,7 @@ musterd_exe = executable('musterd', files(
     '../shared/entry_fold.c', '../shared/setup.c',
     '../shared/address.c',
     'runtime/clock.c', 'runtime/denied.c', 'runtime/disk.c', 'runtime/drain_health.c', 'runtime/health.c', 'runtime/heap.c', 'runtime/line.c', 'runtime/nodekeys.c', 'runtime/post.c',
-    'runtime/reply.c', 'runtime/req.c', 'runtime/rights.c', 'runtime/stamp.c', 'runtime/startup.c', 'runtime/trace.c',
+    'runtime/reply.c', 'runtime/req.c', 'runtime/req_blobs.c', 'runtime/rights.c', 'runtime/stamp.c', 'runtime/startup.c', 'runtime/trace.c',
     'runtime/pacing.c', 'runtime/quota.c', 'runtime/req_quota.c', 'rpc/log_quota.c', 'rpc/wait.c',
     'runtime/traffic.c', 'view/slow_query.c', 'view/test_only.c', 'view/workers.c',
     '../net/metrics_server.c', 'metrics/endpoint.c', 'metrics/samples.c', 'metrics/workload.c',

@@ -9,7 +9,6 @@
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
-#include "query/read/filter.h"
 #include "query/store/hist.h"
 #include "query/store/imported.h"
 
@@ -44,7 +43,7 @@ void answer_add(struct answer *a, uint8_t *row, size_t len, const void *key, siz
 {
 	ProtobufCBinaryData shown = {.len = len, .data = row};
 
-	if (a->filter && !answer_filter(a, &shown))
+	if (a->filter && !a->filter(a, &shown))
 		return;
 	if (!a->count)
 		a->first_row_msec = monotonic_msec();

@@ -22,8 +22,11 @@ struct answer {
 	struct mu_arena *arena;
 	struct mu_err *err;
 	struct query_rights rights;
-	const struct filter_rule *filter; /* NULL in an answer that only the server reads */
-	int filter_code;		  /* its first failure */
+	/* Set by filter.h; NULL in an answer that only the server reads. False if the caller gets nothing of ROW. Otherwise
+	 * ROW may have been replaced by a copy in the arena. A failure hides the row, and is stored in filter_code. */
+	bool (*filter)(struct answer *a, ProtobufCBinaryData *row);
+	const struct filter_rule *filter_rule;
+	int filter_code;
 	struct mu_map nodes; /* names asked for, expanded; empty: no filter */
 	int (*each)(struct answer *a, struct mu_view hist_row); /* not NULL: takes what would be rows of accounts */
 	void *each_arg;

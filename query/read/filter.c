@@ -270,22 +270,10 @@ static const struct filter_rule rules[] = {
     {.what = MU__WHAT__WHAT_QOS},
 };
 
-int answer_filter_open(struct answer *a)
-{
-	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
-		if (rules[i].what == a->query->what) {
-			a->filter = &rules[i];
-			return 0;
-		}
-	}
-	return mu_fail(a->err, MU_EINVAL, "this controller does not support query type %d",
-		       (int)a->query->what);
-}
-
-bool answer_filter(struct answer *a, ProtobufCBinaryData *row)
+static bool filter_row(struct answer *a, ProtobufCBinaryData *row)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
-	const struct filter_rule *rule = a->filter;
+	const struct filter_rule *rule = a->filter_rule;
 	bool hides = rule->hidden & (a->rights.hidden | ALWAYS);
 	bool masks = rule->has_jobs && mu_export_may_have_values((struct mu_view){row->data, row->len});
 	bool hides_variables = rule->has_jobs && !a->rights.caller.operator&& may_have_plugin_variables(row);
@@ -313,4 +301,17 @@ bool answer_filter(struct answer *a, ProtobufCBinaryData *row)
 		row->data = mu_arena_alloc(a->arena, len);
 	row->len = protobuf_c_message_pack(message, row->data);
 	return true;
+}
+
+int answer_filter_open(struct answer *a)
+{
+	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+		if (rules[i].what == a->query->what) {
+			a->filter = filter_row;
+			a->filter_rule = &rules[i];
+			return 0;
+		}
+	}
+	return mu_fail(a->err, MU_EINVAL, "this controller does not support query type %d",
+		       (int)a->query->what);
 }

@@ -11,10 +11,7 @@
 
 #include "query/read/answer.h"
 
-/* Chooses the rule for A's query, whose rights are loaded. 0, or MU_EINVAL if there is none. */
+/* Sets the filter for A's query, whose rights are loaded. 0, or MU_EINVAL if there is none. */
 int answer_filter_open(struct answer *a);
-/* False if the caller gets nothing of ROW. Otherwise ROW may have been replaced by a copy in A's arena. A failure hides
- * the row, and is stored in A's filter_code. */
-bool answer_filter(struct answer *a, ProtobufCBinaryData *row);
 
 #endif

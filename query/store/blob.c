@@ -23,7 +23,6 @@
 #include "proto/value/states.h"
 #include "query/store/batch.h"
 #include "query/store/blob.h"
-#include "query/store/hist.h"
 #include "query/store/pick.h"
 
 /* A sweep walks over all jobs, so it takes more stamps where there are many. */
@@ -485,7 +484,9 @@ static void stamp_if_restorable(struct sweep *s, const uint8_t record_key[8])
 
 	if (view__get(s->v, NULL, VIEW_HIST, record_key, 8, &record, &s->read_error) || record.len <= VIEW_HIST_HEAD)
 		return;
-	pick_job(view__record_job((struct mu_view){record.data, record.len}), &job);
+	struct mu_view row = {record.data + VIEW_HIST_HEAD, record.len - VIEW_HIST_HEAD};
+
+	pick_job(pick_bytes(row, PB_HistRow_job), &job);
 	/* The record of an array does not show that some of its pending tasks were cancelled. */
 	if (!can_be_restored(&job) && !job.array_job)
 		return;

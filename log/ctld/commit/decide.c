@@ -12,7 +12,6 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/post.h"
-#include "log/ctld/view/keep.h"
 #include "log/os/diag.h"
 #include "proto/config/keys.h"
 
@@ -147,14 +146,14 @@ static bool needs_tick(struct ctl *c, int64_t due_usec)
 	return due_usec > sch_cluster(c->st)->last_tick_usec && ctl_stamp(c) >= due_usec;
 }
 
-void ctl_due(struct ctl *c)
+void ctl_due(struct ctl *c, int64_t purge_due_usec)
 {
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__Tick tick = MU__TICK__INIT;
 
 	if (!c->leader_ready || c->tick_in_flight || c->in_flight >= CTL_IN_FLIGHT || !sch_founded(c->st))
 		return;
-	if (!needs_tick(c, sch_due_usec(c->st)) && !needs_tick(c, ctl_keep_due_usec(c)))
+	if (!needs_tick(c, sch_due_usec(c->st)) && !needs_tick(c, purge_due_usec))
 		return;
 	event.kind_case = MU__EVENT__KIND_TICK;
 	event.tick = &tick;

@@ -7,6 +7,7 @@
 void ctl_decide(struct ctl *c);
 /* Logs the result of a slice that a child process has computed (long_slice.h). False if none has ended. */
 bool ctl_finish_long_slice(struct ctl *c);
-void ctl_due(struct ctl *c);
+/* Proposes a tick if the state needs one, or a purge does at PURGE_DUE_USEC, which is 0 if none waits. */
+void ctl_due(struct ctl *c, int64_t purge_due_usec);
 
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/runtime/req_blobs.h"
 #include "proto/base/hash.h"
 #include "proto/schema/pieces.h"
 #include "proto/value/export_mask.h"
@@ -163,30 +164,6 @@ int ctl_blobs_take(struct ctl *c, struct ctl_req *req, Mu__SubmitAsk *ask, proto
 	if (blob_known(c, hash->data) || view_blob_get(c->view, hash->data, &stored, err) == 0)
 		return 0;
 	return mu_fail(err, MU_EPROTO, "The %s was not sent with the request.", what);
-}
-
-Mu__Blob *ctl_blob_make(ProtobufCBinaryData data, struct mu_arena *arena)
-{
-	struct mu_hash *hash = mu_arena_alloc(arena, sizeof *hash);
-	Mu__Blob blob = MU__BLOB__INIT;
-
-	blob.has_hash = blob.has_data = true;
-	blob.hash = (ProtobufCBinaryData){sizeof hash->b, hash->b};
-	blob.data = (ProtobufCBinaryData){data.len, data.len ? data.data : hash->b};
-	mu_hash_bytes(blob.data.data, blob.data.len, hash);
-	return mu_arena_dup(arena, &blob, sizeof blob);
-}
-
-void ctl_blobs_add(struct ctl_req *req, Mu__Blob *blob)
-{
-	Mu__SubmitAsk *ask = req->request->submit;
-	Mu__Blob **list = mu_arena_alloc(&req->arena, (ask->n_blob + 1) * sizeof(void *));
-
-	list[0] = blob;
-	for (size_t i = 0; i < ask->n_blob; i++)
-		list[i + 1] = ask->blob[i];
-	ask->blob = list;
-	ask->n_blob++;
 }
 
 Mu__Blob *ctl_blob_kept_script(ProtobufCBinaryData script, Mu__JobSpec *spec, struct mu_arena *arena)

@@ -16,11 +16,6 @@ bool ctl_blobs_send_slice(struct ctl *c, struct ctl_req *req);
 int ctl_blobs_take(struct ctl *c, struct ctl_req *req, Mu__SubmitAsk *ask, protobuf_c_boolean has,
 		   ProtobufCBinaryData *hash, const char *what, struct mu_err *err);
 
-/* A blob in ARENA that borrows DATA. */
-Mu__Blob *ctl_blob_make(ProtobufCBinaryData data, struct mu_arena *arena);
-/* Puts BLOB before those of the submission, which are ignored unless the job still names them. REQ must be hashed again. */
-void ctl_blobs_add(struct ctl_req *req, Mu__Blob *blob);
-
 /* A script with values of --export is purged with the environment. The result is the copy without them that is kept
  * instead, or NULL if SCRIPT has none. Sets or clears kept_script_hash of SPEC, whatever the client has sent. */
 Mu__Blob *ctl_blob_kept_script(ProtobufCBinaryData script, Mu__JobSpec *spec, struct mu_arena *arena);

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "log/ctld/rpc/blobs.h"
+#include "log/ctld/runtime/req_blobs.h"
 #include "log/ctld/site/filter_call.h"
 #include "log/ctld/site/filter_pool.h"
 #include "proto/config/conf.h"
