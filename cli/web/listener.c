@@ -67,12 +67,27 @@ static int add_unix(struct web_listeners *listeners, const char *text, const cha
 	if (!*path || strlen(path) >= sizeof address.sun_path)
 		return mu_fail(err, MU_EINVAL, "Invalid address \"%s\": the path must have 1 to %zu bytes",
 			       text, sizeof address.sun_path - 1);
+	if (listeners->only_check)
+		return 0;
 	memcpy(address.sun_path, path, strlen(path));
 	remove_dead_socket(&address);
 	mode_t mask = umask(0111);
 	int error = listen_on(listeners, text, (const struct sockaddr *)&address, sizeof address);
 	umask(mask);
 	return error ? mu_fail(err, MU_EIO, "Cannot listen on %s: %s", text, strerror(error)) : 0;
+}
+
+static int check_protection(const struct web_listeners *listeners, const char *text,
+			    const struct addrinfo *found, struct mu_err *err)
+{
+	for (const struct addrinfo *a = found; a && !listeners->has_tls; a = a->ai_next)
+		if (!is_loopback(a->ai_addr))
+			return mu_fail(
+			    err, MU_EINVAL,
+			    "Refusing to listen on %s, where tokens would cross the network in clear text; "
+			    "add --tls-cert and --tls-key, or --behind-tls-proxy if a proxy adds TLS",
+			    text);
+	return 0;
 }
 
 static int add_tcp(struct web_listeners *listeners, const char *text, const char *host, const char *port,
@@ -85,6 +100,12 @@ static int add_tcp(struct web_listeners *listeners, const char *text, const char
 
 	if (error)
 		return mu_fail(err, MU_EINVAL, "Cannot listen on %s: %s", text, gai_strerror(error));
+	int code = check_protection(listeners, text, found, err);
+
+	if (code || listeners->only_check) {
+		freeaddrinfo(found);
+		return code;
+	}
 	/* A name may have an IPv6 address on a host without IPv6. */
 	bool fatal = false;
 	for (const struct addrinfo *a = found; a && !fatal; a = a->ai_next) {

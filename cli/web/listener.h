@@ -18,6 +18,8 @@ struct web_listener {
 struct web_listeners {
 	struct web_listener item[WEB_LISTENERS_MAX];
 	unsigned count;
+	bool has_tls;	 /* by the server or a proxy; without it, only loopback addresses are taken */
+	bool only_check; /* no socket is opened */
 };
 
 /* Listens on ADDRESS: "HOST:PORT" (each address of HOST), "[IPV6]:PORT", ":PORT" (all interfaces) or "unix:PATH".

@@ -33,6 +33,7 @@ enum { PEM_MAX = 1 << 20, LIMIT_MAX = 1000000, EXIT_USAGE = 2, STOP_SEC = 5 };
 enum {
 	TLS_CERT = 256,
 	TLS_KEY,
+	BEHIND_TLS_PROXY,
 	STATIC_DIR,
 	MAX_CONNECTIONS,
 	MAX_REQUESTS,
@@ -55,6 +56,7 @@ static const char usage[] =
     "  -u, --user=USER          change to this user after opening the sockets and files\n"
     "      --tls-cert=FILE      serve HTTPS with this certificate chain (PEM)\n"
     "      --tls-key=FILE       and this private key (PEM)\n"
+    "      --behind-tls-proxy   allow HTTP beyond loopback, because a proxy adds TLS\n"
     "      --oidc-issuer=URL    log users in at this OpenID Connect provider\n"
     "      --oidc-client=ID     as this public client\n"
     "      --oidc-scope=WORDS   with these scopes (default \"openid profile\")\n"
@@ -67,6 +69,7 @@ static const char usage[] =
     "      --max-memory=MIB     memory of the requests in progress; a user gets a quarter (default 8192)\n"
     "      --rate=N             requests a second for each user (default 50)\n"
     "      --openapi            print the OpenAPI document and exit\n"
+    "  -t, --test               check the options and addresses, and exit\n"
     "  -v, --verbose            log every request\n"
     "  -h, --help               print this help\n"
     "  -V, --version            print the version\n";
@@ -76,6 +79,7 @@ static const struct option long_options[] = {
     {"user", required_argument, NULL, 'u'},
     {"tls-cert", required_argument, NULL, TLS_CERT},
     {"tls-key", required_argument, NULL, TLS_KEY},
+    {"behind-tls-proxy", no_argument, NULL, BEHIND_TLS_PROXY},
     {"oidc-issuer", required_argument, NULL, OIDC_ISSUER},
     {"oidc-client", required_argument, NULL, OIDC_CLIENT},
     {"oidc-scope", required_argument, NULL, OIDC_SCOPE},
@@ -88,6 +92,7 @@ static const struct option long_options[] = {
     {"max-memory", required_argument, NULL, MAX_MEMORY},
     {"rate", required_argument, NULL, RATE},
     {"openapi", no_argument, NULL, OPENAPI},
+    {"test", no_argument, NULL, 't'},
     {"verbose", no_argument, NULL, 'v'},
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'V'},
@@ -96,8 +101,9 @@ static const struct option long_options[] = {
 
 struct settings {
 	struct mu_arena arena;
-	const char *user;
-	bool has_static_dir;
+	const char *user, *cert_path, *key_path;
+	bool only_test;
+	struct mu_buf static_dirs; /* const char * */
 	struct web_server_options server;
 	struct web_provider provider;
 	struct web_limits limits;
@@ -138,9 +144,18 @@ static int take_option(struct settings *s, int option, const char *value, struct
 		diag_set_level(DIAG_VERBOSE);
 		return 0;
 	case TLS_CERT:
-		return read_pem(s, value, &s->server.tls_cert, err);
+		s->cert_path = value;
+		s->listeners.has_tls = true;
+		return 0;
 	case TLS_KEY:
-		return read_pem(s, value, &s->server.tls_key, err);
+		s->key_path = value;
+		return 0;
+	case BEHIND_TLS_PROXY:
+		s->listeners.has_tls = true;
+		return 0;
+	case 't':
+		s->only_test = true;
+		return 0;
 	case SIGN_ON:
 		if (!*value || strpbrk(value, ":=, \t\r\n"))
 			return mu_fail(
@@ -162,8 +177,8 @@ static int take_option(struct settings *s, int option, const char *value, struct
 		s->provider.origin = value;
 		return 0;
 	case STATIC_DIR:
-		s->has_static_dir = true;
-		return web_static_add(value, err);
+		mu_buf_add(&s->static_dirs, (const void *)&value, sizeof value);
+		return 0;
 	case MAX_CONNECTIONS:
 		return parse_limit("--max-connections", value, &s->server.connections, err);
 	case MAX_REQUESTS:
@@ -247,20 +262,52 @@ static int add_page(struct mu_err *err)
 	return web_static_add(MU_WEB_DIR, err);
 }
 
+static int add_listeners(struct web_listeners *listeners, char **addresses, int count, struct mu_err *err)
+{
+	int code = count ? 0 : web_listeners_add(listeners, default_address, err);
+
+	for (int i = 0; !code && i < count; i++)
+		code = web_listeners_add(listeners, addresses[i], err);
+	return code;
+}
+
+/* Opens no file and no socket. */
+static int check_settings(const struct settings *s, char **addresses, int count, struct mu_err *err)
+{
+	struct web_listeners trial = {.has_tls = s->listeners.has_tls, .only_check = true};
+
+	if (!s->cert_path != !s->key_path)
+		return mu_fail(err, MU_EINVAL, "--tls-cert and --tls-key must be given together");
+	if (web_login_set_provider(&s->provider, err))
+		return MU_EINVAL;
+	return add_listeners(&trial, addresses, count, err);
+}
+
+static int open_files(struct settings *s, struct mu_err *err)
+{
+	const char *const *dirs = (const char *const *)(const void *)s->static_dirs.data;
+
+	if (s->cert_path && (read_pem(s, s->cert_path, &s->server.tls_cert, err) ||
+			     read_pem(s, s->key_path, &s->server.tls_key, err)))
+		return err->code;
+	for (size_t i = 0; i < s->static_dirs.len / sizeof *dirs; i++)
+		if (web_static_add(dirs[i], err))
+			return err->code;
+	return 0;
+}
+
 static int prepare(struct settings *s, char **addresses, int count, struct mu_err *err)
 {
 	struct rlimit files;
 
-	if (!s->server.tls_cert != !s->server.tls_key)
-		return mu_fail(err, MU_EINVAL, "--tls-cert and --tls-key must be given together");
-	if (web_login_set_provider(&s->provider, err))
-		return MU_EINVAL;
+	if (open_files(s, err))
+		return err->code;
 	int code = web_upstream_open(err);
-	for (int i = 0; !code && i < (count ? count : 1); i++)
-		code = web_listeners_add(&s->listeners, count ? addresses[i] : default_address, err);
+	if (!code)
+		code = add_listeners(&s->listeners, addresses, count, err);
 	if (code)
 		return code;
-	if (!s->has_static_dir && add_page(err))
+	if (!s->static_dirs.len && add_page(err))
 		diag_info("%s; only the REST API is served.", err->text);
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
 		files.rlim_cur = files.rlim_max;
@@ -280,10 +327,6 @@ static void log_listeners(const struct settings *s)
 		if (i && l->address == l[-1].address)
 			continue;
 		diag_info("Serving %s on %s.", tls ? "HTTPS" : "HTTP", l->address);
-		if (!tls && !l->is_unix && !l->is_loopback)
-			diag_error(
-			    "Tokens sent to %s cross the network unencrypted; use --tls-cert and --tls-key.",
-			    l->address);
 	}
 }
 
@@ -334,20 +377,23 @@ int main(int argc, char **argv)
 
 	(void)diag_open("muster-web", NULL, DIAG_INFO, 1);
 	diag_catch_crashes();
-	for (int option; !code && (option = getopt_long(argc, argv, "f:u:vhV", long_options, NULL)) != -1;) {
+	for (int option; !code && (option = getopt_long(argc, argv, "f:u:tvhV", long_options, NULL)) != -1;) {
 		if (print_information(option)) {
-			mu_arena_free(&s.arena);
+			mu_buf_free(&s.static_dirs);
 			return fflush(stdout) != 0;
 		}
 		code = take_option(&s, option, optarg, &err);
 	}
 	if (!code)
+		code = check_settings(&s, argv + optind, argc - optind, &err);
+	if (!code && !s.only_test)
 		code = prepare(&s, argv + optind, argc - optind, &err);
-	if (!code)
+	if (!code && !s.only_test)
 		code = serve(&s, &err);
 	if (code)
 		(void)fprintf(stderr, "muster-web: fatal: %s\n", err.text);
 	web_upstream_close();
+	mu_buf_free(&s.static_dirs);
 	mu_arena_free(&s.arena);
 	return code == MU_ESYNTAX ? EXIT_USAGE : code != 0;
 }

@@ -145,6 +145,8 @@ def test_demo_in_container(t):
     for address, cause in (("127.0.0.2:8080", "already in use"), ("8080", "not an IP address"), ("127.0.0.1:70000", "1 to 65535")):
         code, said = run(TOOL, "up", t.dir + "/other", "--demo", "--listen", address)
         check(code == 1 and address in said and cause in said, "--listen %s: %s", address, said)
+    code, said = run("unshare", "--net", TOOL, "up", t.dir + "/other", "--check", "--listen", "0.0.0.0:8081")
+    check(code == 1 and "--behind-tls-proxy" in said, "a real cluster may listen in clear text: %s", said)
     output(*AS_USER, TOOL, "down", where)
     equal(processes(where), "", "processes after local-cluster down")
 

@@ -196,6 +196,12 @@ def check_start_up(t, c, tls):
                            (["--rate=0"], "--rate"), ([tls[0]], "--tls-key"), (["--static=/nonexistent"], "/nonexistent"),
                            (["-u", USER, tls[0], tls[0].replace("cert=", "key="), address], "PEM")):
         c.run("muster-web", *words).refused(message)
+    for public in (":6820", "0.0.0.0:6820", "[::]:6820", "192.0.2.1:6820"):
+        for words in (["-t"], ["--static=/nonexistent"]):  # Neither would listen if the address were allowed.
+            c.run("muster-web", *words, address, public).refused(public, "clear text", "--behind-tls-proxy")
+        for words in (["--behind-tls-proxy"], ["--tls-cert=/nonexistent", "--tls-key=/nonexistent"]):
+            c.run("muster-web", "-t", *words, public).ok()
+    c.run("muster-web", "-t", "127.0.0.1:%d" % c.c["web"]["port"], "[::1]:6820", "unix:%s/rest.sock" % t.dir).ok()
     status = pathlib.Path("/proc/%d/status" % local.child_of(c.c, "web")).read_text()
     check("Uid:\t65534\t65534\t65534\t65534\n" in status and "CapEff:\t0000000000000000" in status, "muster-web is privileged: %s", status)
 
