@@ -66,6 +66,46 @@ static int parse_ttl(struct cli *c, const char *text, int64_t *ret_sec, struct m
 	return 0;
 }
 
+static int revoke_tokens_of(struct cli *c, unsigned index, struct mu_err *err)
+{
+	Mu__Request request = MU__REQUEST__INIT;
+	Mu__ControlAsk ask = MU__CONTROL_ASK__INIT;
+	Mu__Reply *reply = NULL;
+	struct cli one;
+	int rc = cli_open_one(c, index, &one, err);
+
+	if (rc)
+		return rc;
+	ask.verb = (char *)"revoke-join-tokens";
+	request.ask_case = MU__REQUEST__ASK_CONTROL;
+	request.control = &ask;
+	rc = cli_ask_done(&one, &request, &reply, err);
+	if (!rc)
+		printf("%s\n", reply->text);
+	cli_done(&one);
+	return rc;
+}
+
+/* Only its issuer knows a token, so every controller is asked. */
+static int revoke_tokens(struct cli *c)
+{
+	struct mu_err err = {0};
+	int status = 0;
+
+	if (cli_open(c, &err))
+		return cli_failed(c, &err);
+	for (unsigned i = 0; i < c->conf.controllers; i++) {
+		int rc = revoke_tokens_of(c, i, &err);
+
+		if (!rc)
+			continue;
+		cli_error(c, "the join tokens of %s are not revoked: %s%s", c->conf.controller[i].name,
+			  err.text, client_is_unreachable(rc) ? "; they are void if it has stopped" : "");
+		status = 1;
+	}
+	return status;
+}
+
 int muster_controller_token(struct cli *c, size_t count, char **words)
 {
 	Mu__Request request = MU__REQUEST__INIT;
@@ -75,9 +115,11 @@ int muster_controller_token(struct cli *c, size_t count, char **words)
 	const char *ttl = NULL;
 	Mu__Reply *reply;
 
+	if (count == 1 && strcmp(words[0], "--revoke") == 0)
+		return revoke_tokens(c);
 	for (size_t i = 0; i < count; i++) {
 		if (!take_option("--ttl", count, words, &i, &ttl)) {
-			cli_error(c, "usage: muster controller token [--ttl TIME]");
+			cli_error(c, "usage: muster controller token [--ttl TIME | --revoke]");
 			return 1;
 		}
 	}

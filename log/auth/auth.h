@@ -139,6 +139,8 @@ struct auth_who {
 	const char *token_user, *as_user;
 	bool unprivileged; /* the token's issuer may not vouch for root, SlurmUser or a system account */
 	bool is_login_link; /* the token is good only for getting another */
+	struct auth_token_stamp stamp;
+	struct mu_hash join_token; /* identifies it */
 	enum mu_credential credential;
 	char host[64];		      /* address without port; "localhost" on the Unix socket */
 	struct mu_hash request;	      /* of the request's envelope: the reply's signature names it */

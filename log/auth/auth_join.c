@@ -41,7 +41,7 @@ static void derive_key(const uint8_t secret[64], const uint8_t *claims, size_t l
 }
 
 void auth_join_token_make(const struct auth_keys *keys, const char *address, int64_t expiry_usec,
-			  struct mu_buf *out)
+			  struct mu_buf *out, struct mu_hash *ret_id)
 {
 	uint8_t bytes[TOKEN_BYTES];
 	char text[sodium_base64_ENCODED_LEN(TOKEN_BYTES, BASE64)];
@@ -53,6 +53,7 @@ void auth_join_token_make(const struct auth_keys *keys, const char *address, int
 	mu_put_be64(bytes + CLAIM_EXPIRY, (uint64_t)((expiry_usec + USEC_PER_SEC - 1) / USEC_PER_SEC));
 	randombytes_buf(bytes + CLAIM_NONCE, NONCE_BYTES);
 	memcpy(bytes + CLAIM_ADDRESS, address, len - CLAIM_ADDRESS);
+	mu_hash_bytes(bytes, len, ret_id);
 	derive_key(keys->cluster_secret, bytes, len, bytes + len);
 	mu_hash_bytes(bytes, len + KEY_BYTES, &check);
 	memcpy(bytes + len + KEY_BYTES, check.b, CHECK_BYTES);
@@ -194,6 +195,7 @@ int auth_join_verify(const struct auth_keys *keys, struct mu_view bytes, const s
 	ret_who->seal_reply = ret_who->encrypted = true;
 	memcpy(ret_who->reply_key, plain.data + AT_REPLY_KEY, KEY_BYTES);
 	ret_who->credential = MU_CREDENTIAL_JOIN_TOKEN;
+	mu_hash_bytes(plain.data + AT_CLAIMS, claims_len, &ret_who->join_token);
 	*ret_body = (struct mu_view){plain.data + AT_CLAIMS + claims_len, plain.len - AT_CLAIMS - claims_len};
 	return 0;
 }

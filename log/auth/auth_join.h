@@ -1,7 +1,7 @@
 /* log/auth/auth_join.h: join tokens, and the requests that a new controller makes with one.
  *
- * A token lets its holder fetch the cluster's secret key until it expires. Nothing is stored: its key is derived
- * from the secret. The key itself never crosses the network, and the request needs no MUNGE.
+ * A token lets its holder fetch the cluster's secret key until it expires, if its issuer still lists it. Its key is
+ * derived from the secret. The key itself never crosses the network, and the request needs no MUNGE.
  *
  *   claims  = cluster public key 32 | expiry in seconds, u64 big-endian | nonce 8 | "host:port" of the issuer
  *   key     = BLAKE2b-256 of "muster-join-1" and the claims, keyed by the secret
@@ -30,9 +30,10 @@ struct auth_join_token {
 	size_t claims_len;
 };
 
-/* Appends a token for the controller at ADDRESS to OUT. KEYS must have the secret. */
+/* Appends a token for the controller at ADDRESS to OUT. KEYS must have the secret. RET_ID is the
+ * auth_who.join_token of its requests. */
 void auth_join_token_make(const struct auth_keys *keys, const char *address, int64_t expiry_usec,
-			  struct mu_buf *out);
+			  struct mu_buf *out, struct mu_hash *ret_id);
 
 /* Reads TEXT, ignoring white space. 0, or MU_EAUTH if it is no token or was changed. */
 int auth_join_token_parse(const char *text, struct auth_join_token *ret, struct mu_err *err);

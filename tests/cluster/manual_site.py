@@ -80,8 +80,8 @@ class ManualSite(Site):
 
     def add(self, *names):
         token, join = self.sections["Add a controller"].blocks
-        self.type("head1", *token)
         for name in names:
+            self.type("head1", *token)
             self.type(name, *join)
 
     def service(self, verb, *names, defaults=None):

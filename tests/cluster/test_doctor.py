@@ -351,7 +351,7 @@ def test_doctor_with_backup(t):
         for host in (primary, backup):
             expect(Case("a spare", host, nothing, "fault", "quorum", "a backup controller cannot take over", "--tie-breaker TOKEN"))
             wait_until("no other fault on " + host.name, 60, lambda: len(problems(host)) == 1, 1)
-        third.run("muster controller join --tie-breaker " + token).ok()
+        third.run("muster controller join --tie-breaker " + primary.run("muster controller token").ok().out.strip()).ok()
         wait_healthy(site)
         third.stop("musterd")
         expect(Case("a stopped tie-breaker", third, nothing, "fault", "daemons", "musterd is not running", "systemctl start"))

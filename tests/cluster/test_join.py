@@ -138,7 +138,7 @@ def altered(token, offset):
 
 @test(build="plain", seconds=180)
 def test_join(t):
-    """One token makes two hosts with nothing on them controllers, under Debian's hosts line and with a name that resolves late."""
+    """Tokens make two hosts with nothing on them controllers, under Debian's hosts line and with a name that resolves late."""
     c = Site(t, ["SlurmctldHost=c1", "SlurmctldHost=c2"])
     c.resolve("c1", ["c1"])
     c.start("c1")
@@ -158,7 +158,15 @@ def test_join(t):
     equal(c.path("c2", "etc/slurm.conf").read_text(), c.conf, "the fetched configuration")
     equal(c.path("c2", "etc/keys/cluster.secret").stat().st_mode & 0o777, 0o600, "mode of the secret")
 
+    c.join("c3", token).refused("has been used by the host at " + c.addresses["c2"])
+    token = c.token()
+    revoked = c.run("muster", "controller", "token", "--revoke", host="c2").ok().out
+    equal(revoked, "c1: join tokens revoked: 2\nc2: join tokens revoked: 0\n", "the revocation on another controller")
+    c.join("c3", token).refused("has been revoked")
+    equal(sorted(p.name for p in c.path("c3", "").rglob("*")), ["etc", "hosts"], "files after the refusals")
+
     # c3 is in no file.
+    token = c.token()
     line = "SlurmctldHost=c3(%s:6817:6819)" % c.addresses["c3"]
     done = c.join("c3", "-", stdin=token + "\r\n").ok()
     check("error" not in done.err, "a successful join printed an error: %s", done.err)
@@ -190,7 +198,7 @@ def test_join(t):
     # A voter that is down does not prevent a join.
     c.kill("c2")
     wait_until("the loss of c2", 30, lambda: c.members()["c2"][1] == "down")
-    check("as a tie-breaker" in c.join("n1", "--tie-breaker", token).ok().out, "the fourth controller is no voter")
+    check("as a tie-breaker" in c.join("n1", "--tie-breaker", c.token()).ok().out, "the fourth controller is no voter")
 
 
 @test(build="san", seconds=120)
@@ -229,7 +237,12 @@ def test_join_refused(t):
     c.path("c2", "etc/slurm.conf").write_text("ClusterName=other\nSlurmctldHost=c2\n")
     c.join("c2", token).refused("ClusterName=other")
     c.make_key("c3")
-    c.join("c3", token).refused("the key of another cluster")
+    c.join("c3", c.token()).refused("the key of another cluster")
+    c.run("muster", "controller", "token", "--revoke", host="c1", user=USER).refused("not revoked", "denied")
+    c.kill("c1")
+    c.start("c1")
+    wait_until("the controller", 30, lambda: c.run("muster", "controller", "token", host="c1").code == 0)
+    c.join("c2", token).refused("its controller has restarted")
 
     # Another cluster at the token's address.
     c.kill("c1", signal.SIGTERM)
@@ -256,7 +269,7 @@ def test_tie_breaker(t):
     c.start("c2")
     wait_until("the backup", 30, lambda: c.members()["c2"][1] == "spare")
 
-    check("as a tie-breaker" in c.join("c3", "--tie-breaker", token).ok().out, "c3 is no tie-breaker")
+    check("as a tie-breaker" in c.join("c3", "--tie-breaker", c.token()).ok().out, "c3 is no tie-breaker")
     equal(c.path("c3", "etc/slurm.conf").read_text(), c.conf, "the tie-breaker's configuration")
     c.run("scontrol", "reconfigure").ok()
     done = c.run("scontrol", "ping").ok()
@@ -343,7 +356,7 @@ def test_ipv6(t):
         c.run("bash", "-c", ": </dev/tcp/10.98.0.11/%d" % port).refused("Connection refused")
     token = c.token()
     c.join("c2", token).ok()
-    c.join("c3", token).ok()
+    c.join("c3", c.token()).ok()
     equal({m[0] for m in c.members("c3").values()}, {"[fd98::1]:6819", "c2:6819", "[fd98::3]:6819"}, "addresses")
     c.start_node()
     c.kill("c1")
@@ -376,7 +389,7 @@ def test_join_after_upgrade(t):
     c.start("c1")
     token = wait_until("a token", 60, lambda: c.run("muster", "controller", "token", host="c1").out.strip())
     c.join("c2", token).ok()
-    c.join("c3", token).ok()
+    c.join("c3", c.token()).ok()
     c.run("muster", "controller", "transfer", "c2", host="c3").ok()
     c.wait_all_up("c2")
     c.kill("c1")

@@ -50,6 +50,7 @@ def add_and_transfer(site, overview, add, failures):
 @procedure("Primary and backup", listed=HEADS[:2], joined=["head2"])
 def tie_breaker(site, section):
     site.type("head1", section.quoted("muster controller promote"), NAME="head2")
+    site.type("head1", "muster controller token")
     site.type("head3", *section.blocks[0])
     site["head1"].power_off()
 

@@ -35,8 +35,8 @@ class DgxSite(Site):
     def start_controllers(self):
         super().start_controllers()
         on_each(NODES, lambda node: self.output("dpkg -i /site/muster-controller_*.deb", host=node, timeout=900))
-        token = self.output("muster controller token")
         for node in NODES:
+            token = self.output("muster controller token")
             self.output("muster controller join -", host=node, input=token + "\n")
 
     def install(self):

@@ -9,6 +9,7 @@
 #include "log/auth/auth_join.h"
 #include "log/client/conf_files.h"
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/rpc/join_tokens.h"
 #include "log/ctld/rpc/read_config.h"
 #include "log/ctld/rpc/voters.h"
 #include "log/ctld/runtime/clock.h"
@@ -55,23 +56,29 @@ static int check_token_request(const struct ctl *c, const struct ctl_req *req, i
 			       err);
 }
 
+static int make_token(struct ctl *c, struct ctl_req *req, struct mu_buf *out, struct mu_err *err)
+{
+	bool ipv6 = strchr(c->self->addr, ':') != NULL;
+	struct mu_hash id;
+	int64_t sec = 0;
+	int rc = check_token_request(c, req, &sec, err);
+
+	if (rc)
+		return rc;
+	auth_join_token_make(
+	    &c->keys, mu_arena_printf(&req->arena, ipv6 ? "[%s]:%u" : "%s:%u", c->self->addr, c->self->port),
+	    ctl_now_usec(c) + sec * USEC_PER_SEC, out, &id);
+	return ctl_join_tokens_add(&id, sec, err);
+}
+
 int ctl_join_token(struct ctl *c, struct ctl_req *req, const char **ret_text)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf token = {0};
-	bool ipv6 = strchr(c->self->addr, ':') != NULL;
 	struct mu_err err = {0};
-	int64_t sec = 0;
-	int rc = check_token_request(c, req, &sec, &err);
+	int rc = make_token(c, req, &token, &err);
 
-	if (rc) {
-		*ret_text = mu_arena_strdup(&req->arena, err.text);
-		return rc;
-	}
-	auth_join_token_make(
-	    &c->keys, mu_arena_printf(&req->arena, ipv6 ? "[%s]:%u" : "%s:%u", c->self->addr, c->self->port),
-	    ctl_now_usec(c) + sec * USEC_PER_SEC, &token);
-	*ret_text = mu_arena_strdup(&req->arena, (const char *)token.data);
-	return 0;
+	*ret_text = mu_arena_strdup(&req->arena, rc ? err.text : (const char *)token.data);
+	return rc;
 }
 
 static bool find_member(struct ctl *c, const char *name, struct log_member *ret)
@@ -138,6 +145,10 @@ static void send_secret(struct ctl *c, void *arg)
 	if (p->err.code) {
 		(void)mu_wrap(&p->err, "Controller %s cannot send its configuration", c->opt.name);
 		ctl_req_fail(c, p->req, MU_EIO, p->err.text);
+		return;
+	}
+	if (ctl_join_tokens_use(&p->req->who, &p->err)) { /* It has been revoked while the files were read. */
+		ctl_req_fail(c, p->req, MU_EAUTH, p->err.text);
 		return;
 	}
 	diag_info("Sending the cluster key to %s, which presented a join token.", p->req->who.host);

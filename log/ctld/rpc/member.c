@@ -8,6 +8,7 @@
 #include "log/ctld/commit/own_event.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/gauges.h"
+#include "log/ctld/rpc/join_tokens.h"
 #include "log/ctld/rpc/member.h"
 #include "log/ctld/rpc/node_checks.h"
 #include "log/ctld/rpc/token.h"
@@ -306,6 +307,9 @@ void ctl_control(struct ctl *c, struct ctl_req *req)
 	} else if (!strcmp(verb, "taken")) { /* An offline verb takes something out. */
 		diag_info("%.1000s, requested by %s.", arg, req->author->user ? req->author->user : "?");
 		ctl_req_fail(c, req, 0, NULL);
+	} else if (!strcmp(verb, "revoke-join-tokens")) {
+		ctl_req_fail(c, req, 0,
+			     mu_arena_printf(&req->arena, "%s: join tokens revoked: %u", c->opt.name, ctl_join_tokens_revoke()));
 	} else if (!strcmp(verb, "backup")) {
 		ctl_backup(c, req);
 	} else if (!strcmp(verb, "shutdown")) {

@@ -20,6 +20,7 @@
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/rpc/gpu_use.h"
 #include "log/ctld/rpc/join.h"
+#include "log/ctld/rpc/join_tokens.h"
 #include "log/ctld/rpc/log_quota.h"
 #include "log/ctld/rpc/member.h"
 #include "log/ctld/rpc/node_identity.h"
@@ -777,6 +778,18 @@ static void answer_join_token(struct ctl *c, struct ctl_req *req)
 	ctl_req_fail(c, req, rc, text);
 }
 
+/* Takes REQ if its token is revoked or belongs to another host. A forwarded request has been checked by the issuer. */
+static bool refuse_join_token(struct ctl *c, struct ctl_req *req)
+{
+	struct mu_err err = {0};
+
+	if (req->peer || !ctl_join_tokens_use(&req->who, &err))
+		return false;
+	ctl_asked(c, req, true);
+	ctl_req_fail(c, req, err.code, err.text);
+	return true;
+}
+
 /* Takes REQ if it comes from a node that has followed another log. */
 static bool divert_other_generation(struct ctl *c, struct ctl_req *req)
 {
@@ -838,6 +851,8 @@ void ctl_req_dispatch(struct ctl *c, struct ctl_req *req)
 			ctl_control(c, req);
 		return;
 	case MU__REQUEST__ASK_JOIN:
+		if (refuse_join_token(c, req))
+			return;
 		if (req->request->join->has_replica)
 			break;
 		ctl_join_fetch(c, req);

@@ -1,5 +1,5 @@
 ---
-# A join token gives the cluster's key and cannot be revoked. So it is made just before its use, lasts only as long as the wait
+# A join token gives the cluster's key to one host. So it is made just before its use, lasts only as long as the wait
 # for this controller, and no task that has it may be logged.
 - name: Join one controller
   when:
