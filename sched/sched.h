@@ -55,7 +55,8 @@ enum sch_row_kind {			   /* numbers on disk */
 		    SCH_ROW_DEPENDENCY = 20, /* Mu__DependencyRow, key be32 job */
 		    SCH_ROW_FAIR_SHARE = 21, /* Mu__FairShareRow, key be32 0 */
 		    SCH_ROW_RUN_HISTORY = 22, /* Mu__RunHistoryRow, key be32 uid */
-		    SCH_ROW_KINDS = 23
+		    SCH_ROW_ACCESS = 23,   /* Mu__AccessRow, key be32 uid */
+		    SCH_ROW_KINDS = 24
 };
 enum { SCH_KEY_MAX = 255 };
 struct sch_key {

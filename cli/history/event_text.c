@@ -488,6 +488,16 @@ static void add_dynamic_nodes(struct builder *b, const Mu__NodesChanged *change)
 			 "hostname");
 }
 
+static void add_revocation(struct builder *b, const Mu__Event *e)
+{
+	const Mu__TokensRevoked *revoked = e->tokens_revoked;
+	const char *user = e->author ? e->author->user : NULL;
+
+	if (revoked->has_uid)
+		user = cli_user_name(b->arena, revoked->uid);
+	add(b, revoked->has_logout_token_sec ? "log out" : "revoke tokens of", "user", user);
+}
+
 static void add_cluster_event(struct builder *b, const Mu__Event *e)
 {
 	switch (e->kind_case) {
@@ -554,6 +564,13 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 			 "reservation",
 			 e->reservation_changed->row ? e->reservation_changed->row->name : NULL,
 			 e->reservation_changed, "name create remove gid set_users set_accounts set_groups");
+		break;
+	case MU__EVENT__KIND_TOKENS_REVOKED:
+		add_revocation(b, e);
+		break;
+	case MU__EVENT__KIND_USER_OBSERVED:
+		add_with(b, "observe", "user", cli_user_name(b->arena, e->user_observed->uid),
+			 e->user_observed, "uid");
 		break;
 	case MU__EVENT__KIND_ASKED:
 		add(b, "request", "command", e->asked->what);

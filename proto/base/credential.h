@@ -14,6 +14,9 @@ enum mu_credential {
 	MU_CREDENTIAL_CONTROLLER, /* no request: the leader wrote the event itself */
 };
 
+/* How far a token's date may be ahead of a controller's time. Applying a revocation depends on it. */
+enum { MU_TOKEN_AHEAD_SEC = 60 };
+
 /* The name is constant. It has the type of a message's field so that it can be assigned to one. */
 char *mu_credential_name(enum mu_credential credential);
 /* MU_CREDENTIAL_NONE for NULL and for a name that this version does not know. */

@@ -259,6 +259,13 @@ static bool keep_own(struct reader *r, Mu__EventRow *row)
 	return keep_for_operators(r, row) || row->event->author->uid == r->a->caller->uid;
 }
 
+static bool keep_revocation(struct reader *r, Mu__EventRow *row)
+{
+	const Mu__TokensRevoked *revoked = row->event->tokens_revoked;
+
+	return keep_own(r, row) || (revoked->has_uid && revoked->uid == r->a->caller->uid);
+}
+
 static bool keep_accounts(struct reader *r, Mu__EventRow *row)
 {
 	return keep_own(r, row) || (r->a->rights.has_coordinator_history &&

@@ -27,6 +27,7 @@
 #include "sched/policy/input_check.h"
 #include "sched/recurring/crontab.h"
 #include "sched/recurring/trigger.h"
+#include "sched/state/access.h"
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
 #include "sched/apply/work_slices.h"

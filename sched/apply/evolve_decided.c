@@ -20,6 +20,7 @@
 #include "sched/record/intern.h"
 #include "sched/select/company.h"
 #include "sched/select/place.h"
+#include "sched/state/access.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
@@ -212,7 +213,9 @@ static bool begin_may(const struct begins *g, const struct begin *b)
 {
 	const struct sch_state *st = g->ev->st;
 	const struct sch_job *j = b->j;
-	return j && may_split(st, j, b->s) && j->state == JOB_PENDING && sch__waits(st, j) &&
+	if (!j || sch__owner_is_removed(st, j))
+		return false;
+	return may_split(st, j, b->s) && j->state == JOB_PENDING && sch__waits(st, j) &&
 	       !sch__work_withholds(st, j) && b->s->attempt == sch__next_attempt(j) && b->p && in_list(j, b->p) &&
 	       (b->p->state == SCH_PART_UP || b->p->state == SCH_PART_DRAIN) &&
 	       (b->in || !b->s->reservation || !*b->s->reservation);

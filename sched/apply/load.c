@@ -210,6 +210,7 @@ int sch_load_row(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t 
 	case SCH_ROW_DEPENDENCY:
 	case SCH_ROW_FAIR_SHARE:
 	case SCH_ROW_RUN_HISTORY:
+	case SCH_ROW_ACCESS:
 		return sch__numbered_load(st, kind, row, len, err);
 	case SCH_ROW_RESERVATION: {
 		Mu__ReservationRow *r = open_row(&mu__reservation_row__descriptor, row, len);

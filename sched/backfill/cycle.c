@@ -5,6 +5,7 @@
 
 #include "sched/backfill/responsive_plans.h"
 #include "sched/policy/limit.h"
+#include "sched/state/access.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/launch_retry.h"
@@ -221,6 +222,8 @@ uint32_t sch__cycle_obstacle(const struct sch_cycle *c, const struct sch_job *jo
 	const struct sch_state *st = c->st;
 	struct sch_demand demand;
 
+	if (sch__owner_is_removed(st, job))
+		return REASON_UserRemoved;
 	if (sch__waits_for_fence(st, job))
 		return REASON_Cleaning;
 	uint32_t reason = sch__part_reason(st, job, part);

@@ -14,6 +14,7 @@
 #include "sched/policy/qos_choice.h"
 #include "sched/record/intern.h"
 #include "sched/select/filter.h"
+#include "sched/state/access.h"
 #include "sched/state/demand.h"
 #include "sched/state/depend_int.h"
 #include "sched/state/fairshare.h"
@@ -472,6 +473,8 @@ static bool add_component(struct sch_obstacles *o)
 	add_begin_time(o);
 	if (sch__rare(o->job)->service) /* Only its replicas need resources. */
 		return false;
+	if (sch__owner_is_removed(o->st, o->job))
+		sch__obstacle_add(o, OBSTACLE(HOLD), REASON_UserRemoved, false);
 	add_cleanup(o);
 	add_throttle(o);
 	if (sch__below_threshold(o->st, o->job))

@@ -55,6 +55,8 @@ static uint32_t number_of(uint8_t kind, const ProtobufCMessage *row)
 		return ((const Mu__DependencyRow *)row)->job;
 	case SCH_ROW_RUN_HISTORY:
 		return ((const Mu__RunHistoryRow *)row)->uid;
+	case SCH_ROW_ACCESS:
+		return ((const Mu__AccessRow *)row)->uid;
 	default:
 		return 0;
 	}
@@ -69,6 +71,7 @@ int sch__numbered_load(struct sch_state *st, uint8_t kind, const uint8_t *row, s
 	    [SCH_ROW_DEPENDENCY] = &mu__dependency_row__descriptor,
 	    [SCH_ROW_FAIR_SHARE] = &mu__fair_share_row__descriptor,
 	    [SCH_ROW_RUN_HISTORY] = &mu__run_history_row__descriptor,
+	    [SCH_ROW_ACCESS] = &mu__access_row__descriptor,
 	    [SCH_ROW_WORK] = &mu__work_row__descriptor};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const ProtobufCMessage *m = mu_pb_unpack(types[kind], row, len, &arena);

@@ -1,4 +1,4 @@
-/* sched/record/numbered.h: records that are just their row, found by a number: scrontab tables and run
+/* sched/record/numbered.h: records that are just their row, found by a number: scrontab tables, access and run
  * times by uid, triggers and unfinished work by ID, the progress of dependencies by job, and the one RecurringRow and
  * FairShareRow by 0. The caller touches a record that it stores, and marks one that it takes as gone. */
 #ifndef SCHED_RECORD_NUMBERED_H
@@ -14,7 +14,7 @@ struct sch_numbered {
 
 static inline bool sch__is_numbered(uint8_t kind)
 {
-	return kind >= SCH_ROW_CRONTAB && kind <= SCH_ROW_RUN_HISTORY;
+	return kind >= SCH_ROW_CRONTAB && kind <= SCH_ROW_ACCESS;
 }
 
 const struct mu_map *sch__numbered_map(const struct sch_state *st, uint8_t kind);

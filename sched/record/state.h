@@ -139,7 +139,7 @@ struct sch_state {
 	struct sch_accounts accounts;
 	struct mu_map resvs; /* reservations by name */
 	struct mu_map lics;  /* struct sch_lic by name */
-	struct mu_map numbered[7]; /* by kind, from SCH_ROW_CRONTAB on: see numbered.h */
+	struct mu_map numbered[8]; /* by kind, from SCH_ROW_CRONTAB on: see numbered.h */
 	struct mu_map job_triggers;    /* be32 job, be32 trigger */
 	struct mu_map node_conditions; /* see sched/recurring/trigger_watch.c */
 	struct mu_map cluster_triggers; /* by ID: those that wait for something other than a job's time or end */

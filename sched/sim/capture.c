@@ -47,6 +47,7 @@ static const ProtobufCMessageDescriptor *type_of(uint8_t kind)
 	    [SCH_ROW_QOS] = &mu__qos_row__descriptor,
 	    [SCH_ROW_FAIR_SHARE] = &mu__fair_share_row__descriptor,
 	    [SCH_ROW_RESERVATION] = &mu__reservation_row__descriptor,
+	    [SCH_ROW_ACCESS] = &mu__access_row__descriptor,
 	    [SCH_ROW_WORK] = &mu__work_row__descriptor,
 	    [SCH_ROW_ARRAY] = &mu__array_row__descriptor};
 	return kind < SCH_ROW_KINDS ? types[kind] : NULL; /* the other rows decide nothing */

@@ -85,6 +85,7 @@ static const struct {
     {"NodeRow", "failure_uid", NUMBER},
     {"NodeFailure", "uid", NUMBER},
     {"GpuDrain", "uid", NUMBER},
+    {"AccessRow", "uid", NUMBER},
     {"NodeTrial", "node", NODE},
     {"GresGot", "name", WORD},
     {"GresGot", "type", WORD},

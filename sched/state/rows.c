@@ -57,6 +57,7 @@ void sch__rec_key(const struct sch_rec *rec, struct sch_key *ret)
 	case SCH_ROW_DEPENDENCY:
 	case SCH_ROW_FAIR_SHARE:
 	case SCH_ROW_RUN_HISTORY:
+	case SCH_ROW_ACCESS:
 		mu_put_be32(ret->bytes, ((const struct sch_numbered *)rec)->number);
 		ret->len = 4;
 		break;
@@ -222,6 +223,7 @@ void sch__rec_pack(const struct sch_state *st, const struct sch_rec *rec, struct
 	case SCH_ROW_DEPENDENCY:
 	case SCH_ROW_FAIR_SHARE:
 	case SCH_ROW_RUN_HISTORY:
+	case SCH_ROW_ACCESS:
 		mu_pb_pack(((const struct sch_numbered *)rec)->row, out);
 		break;
 	case SCH_ROW_RESERVATION:
@@ -273,6 +275,7 @@ void sch__rec_free(struct sch_state *st, struct sch_rec *rec)
 	case SCH_ROW_DEPENDENCY:
 	case SCH_ROW_FAIR_SHARE:
 	case SCH_ROW_RUN_HISTORY:
+	case SCH_ROW_ACCESS:
 		sch__numbered_free(st, rec);
 		break;
 	case SCH_ROW_RESERVATION:
@@ -318,6 +321,7 @@ struct sch_rec *sch__rec_find(struct sch_state *st, const struct sch_key *key)
 	case SCH_ROW_DEPENDENCY:
 	case SCH_ROW_FAIR_SHARE:
 	case SCH_ROW_RUN_HISTORY:
+	case SCH_ROW_ACCESS:
 		return key->len == 4 ? mu_map_get_u64(sch__numbered_map(st, key->kind), mu_get_be32(key->bytes))
 				     : NULL;
 	case SCH_ROW_RESERVATION:

@@ -337,6 +337,32 @@ const struct growth_row growth_time_zone_set[] = {
     {0},
 };
 
+/* ---- access ---- */
+
+static void revoke_tokens(struct site *s)
+{
+	site_measure(s, request_new(s, MU__EVENT__KIND_TOKENS_REVOKED, by_root(s)));
+}
+
+const struct growth_row growth_tokens_revoked[] = {
+    {"one user's", revoke_tokens, SCH_ROW_ACCESS, FLAT, FLAT},
+    {0},
+};
+
+static void remove_job_owner(struct site *s)
+{
+	Mu__Event *event = request_new(s, MU__EVENT__KIND_USER_OBSERVED, by_leader(s));
+
+	SET(event->user_observed, uid, sch_job(s->log.st, s->waiting_job)->uid);
+	SET(event->user_observed, fact, MU__USER_OBSERVED__FACT__REMOVED);
+	site_measure(s, event);
+}
+
+const struct growth_row growth_user_observed[] = {
+    {"the removal of a user with jobs", remove_job_owner, SCH_ROW_ACCESS, FLAT, FLAT},
+    {0},
+};
+
 /* ---- triggers ---- */
 
 static void set_trigger(struct site *s)

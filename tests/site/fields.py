@@ -46,6 +46,7 @@ VALID = {
                       ".entry.job.spec.cron=@daily .entry.job.spec.time_limit_sec=600",
     "trigger_set": ".trigger.types=1 .trigger.program=/bin/true",
     "trigger_clear": ".uid=0",
+    "tokens_revoked": ".uid=0",
 }
 
 # Plausible texts, by a part of the field's name. The first row that fits is used.

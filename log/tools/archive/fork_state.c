@@ -212,6 +212,8 @@ static const ProtobufCMessageDescriptor *type_of(uint8_t kind)
 		return &mu__fair_share_row__descriptor;
 	case SCH_ROW_RUN_HISTORY:
 		return &mu__run_history_row__descriptor;
+	case SCH_ROW_ACCESS:
+		return &mu__access_row__descriptor;
 	default:
 		return NULL; /* answers to clients and keys of nodes are not the fork's */
 	}

@@ -18,6 +18,8 @@ const TITLES = new Map(Object.entries({
   nodes_heard: "Contact with nodes changed",
   tick: "A timer expired",
   time_limit_reached: "The time limit was reached",
+  tokens_revoked: "Tokens revoked",
+  user_observed: "A user's access was checked",
   result_reported: "srun or salloc reported a result",
 }));
 
