@@ -169,9 +169,9 @@ static int controller_list(struct cli *c, bool json)
 
 static int controller(struct cli *c, size_t count, char **words)
 {
-	static const char text[] = "controller list | token [--ttl TIME] | join [--tie-breaker] TOKEN | "
+	static const char text[] = "controller list | token [--ttl TIME | --revoke] | join [--tie-breaker] TOKEN | "
 				   "add NAME [ADDRESS:PORT [REPLICA]] | promote NAME | "
-				   "remove NAME | transfer NAME | confirm outage|clock | "
+				   "remove NAME | transfer NAME | confirm outage|clock|removals | "
 				   "recover DIR --i-have-lost-the-others";
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__MemberAsk ask = MU__MEMBER_ASK__INIT;

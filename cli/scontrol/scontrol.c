@@ -12,6 +12,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/clusters.h"
 #include "cli/client/conf.h"
+#include "cli/client/event_request.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -359,6 +360,26 @@ static int do_nothing(struct scontrol *s, char **words, size_t count)
 	return 0;
 }
 
+/* "token revoke [username=USER]" */
+static int revoke_tokens(struct scontrol *s, char **words, size_t count)
+{
+	Mu__TokensRevoked revoked = MU__TOKENS_REVOKED__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+	struct mu_err err = {0};
+	int rc = 0;
+
+	revoked.has_uid = count > 0;
+	if (count && strncasecmp(words[0], "username=", 9) != 0)
+		rc = mu_fail(&err, MU_EINVAL, "token revoke takes username=USER, not \"%s\"", words[0]);
+	else if (count)
+		rc = cli_user_id(words[0] + 9, &revoked.uid, &err);
+	event.kind_case = MU__EVENT__KIND_TOKENS_REVOKED;
+	event.tokens_revoked = &revoked;
+	if (rc || cli_ask_done(s->cli, cli_event_request(s->cli, &event), NULL, &err))
+		return cli_failed(s->cli, &err);
+	return 0;
+}
+
 /* "token [lifespan=SECONDS] [username=USER]": for SLURM_JWT of commands on hosts without MUNGE. */
 static int do_token(struct scontrol *s, char **words, size_t count)
 {
@@ -371,6 +392,8 @@ static int do_token(struct scontrol *s, char **words, size_t count)
 	Mu__Reply *reply;
 	int rc = 0;
 
+	if (count && strcasecmp(words[0], "revoke") == 0)
+		return revoke_tokens(s, words + 1, count - 1);
 	for (size_t i = 0; i < count && !rc; i++) {
 		const char *value = strchr(words[i], '=') ? strchr(words[i], '=') + 1 : "";
 
@@ -435,7 +458,8 @@ static const struct verb {
     {"shutdown", 2, 0, 1, shutdown_all, "", "stop all controllers; jobs keep running"},
     {"write", 2, 1, 3, scontrol_write,
      "batch_script JOB [FILE] | config [FILE]", "save a job's script or the active configuration"},
-    {"token", 5, 0, 2, do_token, "[lifespan=SECONDS] [username=USER]", "create an authentication token"},
+    {"token", 5, 0, 2, do_token,
+     "[revoke | lifespan=SECONDS] [username=USER]", "create an authentication token, or revoke all of a user's"},
     {"wait_job", 4, 1, 1, scontrol_wait_job, "JOB", "wait until a job is running"},
     {"listpids", 5, 0, 2, scontrol_listpids, "[JOB[.STEP] [NODE]]", "list the processes of jobs"},
     {"listjobs", 5, 0, 1, scontrol_listjobs, "[NODE]", "list the jobs that have steps on this host"},

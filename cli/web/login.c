@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/event_request.h"
 #include "cli/web/views/common.h"
 
 enum { ORIGIN_MAX = 255 };
@@ -86,5 +87,21 @@ int web_login_with_link(struct web_request *r)
 		return r->err.code;
 	struct mu_json j = view_reply(r);
 	json_text(&j, "token", reply->text);
+	return 0;
+}
+
+int web_login_end(struct web_request *r)
+{
+	Mu__TokensRevoked revoked = MU__TOKENS_REVOKED__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+
+	revoked.has_logout_token_sec = true;
+	revoked.logout_token_sec = r->token_issued_sec;
+	event.kind_case = MU__EVENT__KIND_TOKENS_REVOKED;
+	event.tokens_revoked = &revoked;
+	if (cli_ask_done(&r->cli, cli_event_request(&r->cli, &event), NULL, &r->err))
+		return r->err.code;
+	struct mu_json j = view_reply(r);
+	json_text(&j, "user", r->user);
 	return 0;
 }

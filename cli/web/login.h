@@ -20,5 +20,6 @@ const char *web_login_origins(void);
 /* Handlers. */
 int web_login_describe_provider(struct web_request *r);
 int web_login_with_link(struct web_request *r);
+int web_login_end(struct web_request *r);
 
 #endif

@@ -13,6 +13,7 @@ static int whoami(struct web_request *r)
 	json_text(&m.json, "user", r->user);
 	json_number(&m.json, "uid", r->caller.uid);
 	json_bool(&m.json, "superuser", r->is_superuser);
+	json_number(&m.json, "revoked_until", r->void_until_sec);
 	return cli_model_end(&m);
 }
 
@@ -58,6 +59,8 @@ const struct web_route web_muster_routes[] = {
     {"POST", "/muster/v1/login", "muster_v1_post_login",
      "Exchange the token of a login link for an ordinary one", .reply_schema = "login_reply",
      .handle = web_login_with_link},
+    {"POST", "/muster/v1/logout", "muster_v1_post_logout", "Revoke all tokens of the caller",
+     .reply_schema = "logout_reply", .handle = web_login_end},
     {"GET", "/muster/v1/why/{job_id}", "muster_v1_get_why", "Why a job waits, or waited",
      .reply_schema = "why_reply", .params = why_params, .flags = WEB_AT, .command = "muster why {} --json=2",
      .missing = MU_EJOBID},

@@ -311,5 +311,9 @@ int web_upstream_authenticate(struct web_request *r, const char *token, const ch
 	r->err.code = code == MU_EUSER ? MU_EAUTH : code;
 	if (!code)
 		r->caller.groups = reply->caller;
+	if (!code && reply->token_dates) {
+		r->token_issued_sec = reply->token_dates->issued_sec;
+		r->void_until_sec = reply->token_dates->void_until_sec;
+	}
 	return code ? r->err.code : read_identity(r, reply->text);
 }

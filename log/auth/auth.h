@@ -130,6 +130,14 @@ struct auth_session {
 };
 enum auth_session_use { AUTH_SESSION_NONE, AUTH_SESSION_GRANTED, AUTH_SESSION_USED };
 
+/* What decides whether a token has been revoked. */
+struct auth_token_stamp {
+	uint32_t uid; /* of its own user; the controller sets it once it has looked the name up */
+	int64_t issued_sec;
+	bool has_revoked_usec; /* Muster has issued it */
+	int64_t revoked_usec;  /* of its user's AccessRow at that time */
+};
+
 struct auth_who {
 	bool is_node;
 	char node[AUTH_NODE_MAX + 1]; /* claimed, and proven by the key that LOOKUP gave */

@@ -24,6 +24,8 @@ enum {
 	RSA_BYTES_MAX = 2048
 };
 
+static const char REVOKED_CLAIM[] = "muster_revoked";
+
 /* ---- checking ---- */
 
 /* A token whose signature has not been checked. */
@@ -147,7 +149,13 @@ static int check_times(const json_t *claims, int64_t now_usec, struct mu_err *er
 		return mu_fail(err, MU_EAUTH, "the token lacks the claim exp or iat");
 	if (now_sec >= json_number_value(expires))
 		return mu_fail(err, MU_EAUTH, "the token has expired; create a new one with scontrol token");
-	/* The issuer's clock may be ahead. */
+	/* The issuer's clock may be ahead. A later date would escape a revocation. */
+	if (now_sec + MU_TOKEN_AHEAD_SEC < json_number_value(json_object_get(claims, "iat")))
+		return mu_fail(
+		    err, MU_EAUTH,
+		    "the token is dated more than %d s ahead (claim iat); synchronize the clocks of "
+		    "its issuer and the controllers",
+		    MU_TOKEN_AHEAD_SEC);
 	if (now_sec + AUTH_WINDOW_SEC < json_number_value(json_object_get(claims, "nbf")))
 		return mu_fail(err, MU_EAUTH, "the token is not valid yet (claim nbf)");
 	return 0;
@@ -170,12 +178,16 @@ static bool is_listed(const char *list, const json_t *value)
  * sections 3.8 and 3.9). */
 static int check_scope(const struct auth_jwt *jwt, const json_t *claims, struct mu_err *err)
 {
+	if (!jwt->audiences || !jwt->issuers)
+		return mu_fail(err, MU_EAUTH,
+			       "the identity provider's tokens are refused until the administrator sets "
+			       "jwks_audience and jwks_issuer in AuthAltParameters");
 	const json_t *audience = json_object_get(claims, "aud");
-	bool is_for_us = !jwt->audiences || is_listed(jwt->audiences, audience);
+	bool is_for_us = is_listed(jwt->audiences, audience);
 
 	for (size_t i = 0; !is_for_us && i < json_array_size(audience); i++)
 		is_for_us = is_listed(jwt->audiences, json_array_get(audience, i));
-	if (jwt->issuers && !is_listed(jwt->issuers, json_object_get(claims, "iss")))
+	if (!is_listed(jwt->issuers, json_object_get(claims, "iss")))
 		return mu_fail(err, MU_EAUTH,
 			       "the token is from another issuer: its claim iss must be \"%s\"",
 			       jwt->issuers);
@@ -251,6 +263,17 @@ static int read_user(const struct auth_jwt *jwt, const json_t *claims, bool from
 		       "AuthAltParameters=userclaimfield names");
 }
 
+/* The date has been checked. Whoever has a key for HS256 can act as anybody, so that claim of Muster's is believed. */
+static struct auth_token_stamp read_stamp(const json_t *claims, bool from_provider)
+{
+	const json_t *revoked = from_provider ? NULL : json_object_get(claims, REVOKED_CLAIM);
+	double issued_sec = json_number_value(json_object_get(claims, "iat"));
+
+	return (struct auth_token_stamp){.issued_sec = issued_sec > 0 ? (int64_t)issued_sec : 0,
+					 .has_revoked_usec = json_is_integer(revoked),
+					 .revoked_usec = json_integer_value(revoked)};
+}
+
 static int check(const struct auth_keys *keys, const char *text, int64_t now_usec, struct mu_arena *arena,
 		 struct auth_who *who, struct mu_err *err)
 {
@@ -259,6 +282,11 @@ static int check(const struct auth_keys *keys, const char *text, int64_t now_use
 
 	if (!decode_token(text, arena, &token))
 		return mu_fail(err, MU_EAUTH, "the token is malformed");
+	/* RFC 7515, section 4.1.11: Muster knows no extension. */
+	if (json_object_get(token.header, "crit"))
+		return mu_fail(err, MU_EAUTH,
+			       "the token needs an extension that is not supported (header crit); have its "
+			       "issuer leave that out");
 	/* Each algorithm has its own keys, so a public key cannot be passed off as a secret one. */
 	const json_t *algorithm = json_object_get(token.header, "alg");
 	bool from_provider = is_listed("RS256", algorithm);
@@ -278,13 +306,14 @@ static int check(const struct auth_keys *keys, const char *text, int64_t now_use
 	const json_t *claims = token.claims;
 	if (check_times(claims, now_usec, err) || (from_provider && check_scope(jwt, claims, err)))
 		return MU_EAUTH;
+	who->stamp = read_stamp(claims, from_provider);
 	who->unprivileged = from_provider && !jwt->allow_root;
 	who->is_login_link = is_own && json_object_get(claims, "login");
 	/* Another issuer may mean something else by "uid". */
 	const json_t *uid = json_object_get(claims, "uid");
 	if (!is_own || !json_is_integer(uid))
 		return read_user(jwt, claims, from_provider, arena, who, err);
-	who->uid = (uint32_t)json_integer_value(uid);
+	who->uid = who->stamp.uid = (uint32_t)json_integer_value(uid);
 	return 0;
 }
 
@@ -328,6 +357,7 @@ static void add_claims(struct mu_buf *out, const struct auth_jwt_claims *claims,
 
 	set_integer(object, "exp", claims->expires_sec);
 	set_integer(object, "iat", claims->issued_sec);
+	set_integer(object, REVOKED_CLAIM, claims->revoked_usec);
 	if (is_own)
 		set_integer(object, "uid", claims->uid);
 	if (claims->link_serial)

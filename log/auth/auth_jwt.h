@@ -18,7 +18,7 @@ struct auth_jwt {
 	struct mu_arena arena, shared_key_arena, public_key_arena;
 	const char *user_claim; /* may be NULL */
 	/* Rules for an identity provider's tokens. */
-	const char *audiences, *issuers; /* the accepted values, separated by '|'; NULL: any */
+	const char *audiences, *issuers; /* the accepted values, separated by '|'; NULL: none */
 	const char *domains; /* those that are removed from NAME@DOMAIN, in the same form; may be NULL */
 	bool default_claims; /* "sun" and "username" come before user_claim */
 	bool allow_root;     /* they may name root, SlurmUser and system accounts */
@@ -52,6 +52,7 @@ struct auth_jwt_claims {
 	uint32_t uid;
 	const char *user;
 	int64_t issued_sec, expires_sec;
+	int64_t revoked_usec; /* as in auth_token_stamp */
 	/* Not 0 for a login link. That is signed with the cluster's own key, so that no other software accepts it. */
 	int64_t link_serial;
 };

@@ -110,7 +110,7 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 	if (parsed)
 		add_error(k, check_bootstrap(k, config, &err), &err);
 	add_error(k, ctl_trace_flags(config, &err), &err);
-	ctl_tokens_review(config, on_finding, k);
+	add_error(k, ctl_tokens_check_config(config, &err), &err);
 	const char *valued = strcasestr(mu_conf_SlurmctldParameters(config), "hold_feature_version=");
 	if (valued)
 		add_error(

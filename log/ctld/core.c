@@ -19,7 +19,10 @@
 #include "log/ctld/rpc/member.h"
 #include "log/ctld/rpc/node_identity.h"
 #include "log/ctld/rpc/poll.h"
+#include "log/ctld/rpc/token_gate.h"
 #include "log/ctld/runtime/key_use.h"
+#include "log/ctld/runtime/revocations.h"
+#include "log/ctld/site/removed_users.h"
 #include "log/ctld/site/user_names.h"
 #include "log/ctld/watch/links.h"
 #include "log/ctld/rpc/request.h"
@@ -137,6 +140,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	ctl_level_hold_committed(c);
 	ctl_node_keys_follow(c->st, &c->changes);
 	ctl_groups_follow(c->st, &c->changes);
+	ctl_revocations_follow(c->st, &c->changes);
 	ctl_member_refresh(c);
 	atomic_store(&c->feature_version, sch_level(c->st));
 	ctl_pass_end(c, pos, c->passing);
@@ -390,6 +394,7 @@ void ctl_core_round(struct ctl *c)
 	ctl_propose_flush(c, false);
 	ctl_unfinished_wake(c);
 	ctl_poll_wake(c);
+	ctl_token_gate_wake(c);
 	ctl_wait_wake(c);
 	ctl_read_wake(c);
 	if (may_decide)
@@ -446,6 +451,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_time_zone_housekeeping(c);
 	ctl_cron_access_housekeeping(c);
 	ctl_user_names_housekeeping(c);
+	ctl_removed_users_housekeeping(c);
 	ctl_triggers_housekeeping(c);
 	ctl_upgrade_housekeeping(c);
 	ctl_filter_pool_housekeeping(c);

@@ -33,6 +33,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/reply.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/runtime/revocations.h"
 #include "log/ctld/runtime/startup.h"
 #include "log/ctld/runtime/tokens.h"
 #include "log/ctld/site/filter_pool.h"
@@ -517,6 +518,7 @@ static void start_or_die(struct ctl *c)
 			   c->state_dir, sch_level(c->st), MU_VERSION, MU_LEVEL);
 	view_tip(c->view, &c->chain, NULL, NULL);
 	ctl_node_keys_follow(c->st, NULL);
+	ctl_revocations_follow(c->st, NULL);
 	ctl_member_refresh(c);
 	atomic_store(&c->feature_version, sch_level(c->st));
 	if (ctl_pass_open(c, &err))

@@ -6,12 +6,14 @@
  *   groups.N  holds a count of further groups, numbered from 70000
  *   calls.N   grows by one byte with each look-up
  *
+ * The file users.0 lists further users, by one uid on each line. User N is called uN.
  * A further group with gid N is called gN. The files group-hang.N and group-calls.0 do the same for groups. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
 #include <pwd.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -73,6 +75,19 @@ int getgrnam_r(const char *name, struct group *entry, char *text, size_t size, s
 	return gid ? getgrgid_r(gid, entry, text, size, found) : real(name, entry, text, size, found);
 }
 
+static bool is_further_user(uid_t uid)
+{
+	FILE *file = fopen(path_of("users", 0), "re");
+	char line[32];
+	bool is_listed = false;
+
+	while (file && !is_listed && fgets(line, sizeof line, file))
+		is_listed = strtoul(line, NULL, 10) == uid;
+	if (file)
+		fclose(file);
+	return is_listed;
+}
+
 int getpwuid_r(uid_t uid, struct passwd *entry, char *text, size_t size, struct passwd **found)
 {
 	__typeof__(getpwuid_r) *real = dlsym(RTLD_NEXT, "getpwuid_r");
@@ -80,6 +95,13 @@ int getpwuid_r(uid_t uid, struct passwd *entry, char *text, size_t size, struct 
 	count_call("calls", uid);
 	hang_while("hang", uid);
 	*found = NULL;
+	if (is_further_user(uid)) {
+		snprintf(text, size, "u%u", uid);
+		*entry = (struct passwd){
+		    .pw_name = text, .pw_uid = uid, .pw_gid = 100, .pw_dir = "/", .pw_shell = "/bin/sh"};
+		*found = entry;
+		return 0;
+	}
 	return access(path_of("fail", uid), F_OK) == 0 ? EIO : real(uid, entry, text, size, found);
 }
 

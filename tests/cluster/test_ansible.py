@@ -138,7 +138,7 @@ def start_provider(site):
     for name in CONTROLLERS:
         site[name].run("systemd-run python3 -m http.server -b 127.0.0.1 -d /home 8080").ok()
         wait_until("the provider", 60, lambda: site[name].run("curl -f http://127.0.0.1:8080/keys").code == 0, 1)
-    return "AuthAltParameters=jwks=/etc/muster/jwks.json,jwks_uri=http://127.0.0.1:8080/keys\n"
+    return "AuthAltParameters=jwks=/etc/muster/jwks.json,jwks_uri=http://127.0.0.1:8080/keys,jwks_audience=hpc,jwks_issuer=id\n"
 
 
 def refuse_files(site, play):

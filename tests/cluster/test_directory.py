@@ -73,9 +73,10 @@ def test_directory_hangs_controller(t):
     equal(directory.calls(), 1, "look-ups for 40 clients")
     directory.set("hang", None)
     c.run("srun", "true", user=SLOW).ok()
-    equal(directory.calls(), 1, "look-ups after the answer")
+    check(directory.calls() <= 2, "%d look-ups after the answer; only the leader's check for a removal may add one", directory.calls())
     # An expired entry serves while its refresh hangs or fails.
-    for calls, trouble in enumerate(("hang", "fail"), 2):
+    for trouble in ("hang", "fail"):
+        calls = directory.calls() + 1
         directory.set(trouble)
         c.run("scontrol", "reconfigure").ok()
         wait_until("a refresh", 30, lambda: c.run("srun", "true", user=SLOW).ok() and directory.calls() >= calls)
@@ -150,7 +151,8 @@ def test_directory_hangs_at_start(t):
         c.start("c1")
     c.run("scontrol", "release", job).ok()
     c.wait_ended(job)
-    equal((c.read("groups").split()[1:], directory.calls()), (["70000"], 2), "the submitted groups, and the look-ups")
+    equal((c.read("groups").split()[1:], directory.calls()), (["70000"], 3),
+          "the submitted groups, and the look-ups with the leader's check for a removal")
 
 
 @test(sizes="ci full", build="plain")
@@ -179,7 +181,7 @@ def test_directory_hangs_agent(t):
 def test_directory_outage_reads_as_not_found(t):
     """Lines vanish from this test's own copies of /etc/passwd and /etc/group, as the entries of an unavailable source do."""
     local_lines = {name: pathlib.Path("/etc", name).read_text() for name in ("passwd", "group")}
-    user, group = "remote:x:61234:100::/:/bin/sh\n", "project:x:61235:remote\n"
+    user, group = "remote:x:61234:100::/:/bin/sh\nsecond:x:61236:100::/:/bin/sh\n", "project:x:61235:remote\n"
 
     def serve(**lines):
         for name, text in local_lines.items():
@@ -198,6 +200,8 @@ def test_directory_outage_reads_as_not_found(t):
         subprocess.run(["mount", "--bind", os.path.join(t.dir, name), "/etc/" + name], check=True)
     serve(passwd=user, group=group)
     c = t.cluster(controllers=1, nodes=1)
+    for uid in (61234, 61236):  # One user who is missing alone would count as removed.
+        run("sbatch", "-H", "--wrap", "true", uid=uid).ok()
     for lines in ({"passwd": user, "group": group}, {"passwd": user}, {}):
         serve(**lines)
         c.run("scontrol", "reconfigure").ok()

@@ -137,9 +137,10 @@ def check_other_site(b, c, proxy, other, job):
 def test_page_jobs(t):
     key, keys = t.dir + "/provider.pem", t.dir + "/jwks.json"
     local.write(keys, json.dumps({"keys": [jwt.make_rsa_key(key)]}), 0o644)
-    c = cluster(t, nvml=2, nodes=2, settings={**ENABLED, "AuthAltTypes": "auth/jwt", "AuthAltParameters": "jwks=" + keys})
+    parameters = "jwks=%s,jwks_audience=hpc,jwks_issuer=id" % keys
+    c = cluster(t, nvml=2, nodes=2, settings={**ENABLED, "AuthAltTypes": "auth/jwt", "AuthAltParameters": parameters})
     url = rest.serve(c, "--sign-on=Authorization")
-    claims = {"sun": USER, "iat": int(time.time()) - 7200, "exp": int(time.time()) + 3600}
+    claims = {"sun": USER, "aud": "hpc", "iss": "id", "iat": int(time.time()) - 7200, "exp": int(time.time()) + 3600}
     proxy = start_proxy(t, url, jwt.encode(claims, key, "RS256"))
     expired = start_proxy(t, url, jwt.encode({**claims, "exp": claims["iat"] + 1}, key, "RS256"))
     failed = fail_twice(c)

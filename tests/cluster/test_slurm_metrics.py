@@ -151,12 +151,14 @@ def test_slurm_metrics_access(t):
     shared, own_port = b"k" * 32, local.free_ports(1)[0]
     jwks = key_file(t.dir + "/jwks", json.dumps({"keys": [jwt_signer.make_rsa_key(t.dir + "/rsa")]}).encode(), 0o644)
     c = t.cluster(controllers=1, nodes=1, settings={
-        "AuthAltTypes": "auth/jwt", "AuthAltParameters": "jwt_key=%s,jwks=%s" % (key_file(t.dir + "/key", shared), jwks),
+        "AuthAltTypes": "auth/jwt",
+        "AuthAltParameters": "jwt_key=%s,jwks=%s,jwks_audience=hpc,jwks_issuer=id" % (key_file(t.dir + "/key", shared), jwks),
         "MusterMetrics": "127.0.0.1:%d" % own_port})
     port = port_of(c)
 
     def signed(user, key=shared, algorithm="HS256", lifespan=3600):
-        return jwt_signer.encode({"sun": user, "iat": int(time.time()) - 7200, "exp": int(time.time()) + lifespan}, key, algorithm)
+        now = int(time.time())
+        return jwt_signer.encode({"sun": user, "aud": "hpc", "iss": "id", "iat": now - 7200, "exp": now + lifespan}, key, algorithm)
 
     def statuses(token=None):
         headers = [{"Authorization": "Bearer " + token}, {"X-SLURM-USER-TOKEN": token}] if token else [{}]
@@ -175,6 +177,8 @@ def test_slurm_metrics_access(t):
            signed("root", t.dir + "/rsa", "RS256")]
     eventually("bad tokens", lambda: [statuses(token) for token in bad], [{401}] * len(bad))
     eventually("the reason", lambda: "jwks_allow_root" in fetch(port, headers={"X-SLURM-USER-TOKEN": bad[-1]})[1], True)
+    c.run("scontrol", "token", "revoke", user=USER).ok()
+    eventually("a revoked token", lambda: statuses(signed(USER)), {401})
     eventually("the index", lambda: re.findall(r"^/metrics/(.*)", fetch(port, "/metrics")[1], re.M), list(PAGES))
     eventually("other paths", lambda: {fetch(port, path)[0] for path in ("/", "/readyz", "/metrics/job")}, {404})
     check("muster_leader 1" in get(own_port, "/metrics")[1], "Muster's own metrics are gone")

@@ -12,6 +12,8 @@ import rest
 from harness import USER, check, equal, local, test, wait_until
 from upgrades import start_previous, upgrade
 
+SCOPE = "jwks_audience=portal|hpc,jwks_issuer=https://id.example"
+
 
 def key_file(path, content, mode=0o600):
     pathlib.Path(path).write_bytes(content)
@@ -21,7 +23,8 @@ def key_file(path, content, mode=0o600):
 
 def claims(**more):
     now = int(time.time())
-    return {name: value for name, value in {"iat": now, "exp": now + 600, **more}.items() if value is not None}
+    values = {"iat": now, "exp": now + 600, "iss": "https://id.example", "aud": "hpc", **more}
+    return {name: value for name, value in values.items() if value is not None}
 
 
 def submit_with(c, token):
@@ -43,9 +46,13 @@ def released_token(c, user):
     return jwt.encode({"exp": now + 358 * 86400, "iat": now, "uid": pwd.getpwnam(user).pw_uid}, key)
 
 
-def restart_with(c, parameters):
+def write_parameters(c, parameters):
     lines = [line for line in c.read(c.dir + "/muster.conf").splitlines() if not line.startswith("AuthAltParameters=")]
     c.script("\n".join(lines + ["AuthAltParameters=" + parameters, ""]), "../muster.conf")
+
+
+def restart_with(c, parameters):
+    write_parameters(c, parameters)
     c.run("scontrol", "reconfigure").ok()
     c.stop("c1")
     c.start("c1")
@@ -71,6 +78,8 @@ def test_token_shared_key(t):
                           (claims(sun=USER, exp=None), "lacks the claim"), (claims(sun=USER, iat=None), "lacks the claim"),
                           (claims(sun=USER, exp=1000), "expired"), (claims(sun=USER, nbf=int(time.time()) + 4000), "not valid yet")):
         submit_with(c, jwt.encode(made, key)).refused(message)
+    for critical in (["unknown"], [], "exp", None):
+        submit_with(c, jwt.encode(claims(sun=USER), key, header={"crit": critical})).refused("header crit")
     submit_with(c, jwt.encode(claims(sun=USER), key, "HS512")).refused("HS256 or RS256")
     for made in (claims(sun=USER), claims(sun=USER, padding="x" * 3000)):
         submit_with(c, jwt.encode(made, key.strip())).refused("not issued by this cluster")
@@ -97,7 +106,9 @@ def test_token_identity_provider(t):
     jwt.make_rsa_key(stranger)
     jwks = json.dumps({"keys": [{"kty": "EC", "kid": "skipped"}, *public]}, indent=1).replace("\n", "\r\n")
     path = key_file(t.dir + "/jwks.json", jwks.encode("utf-8-sig"), 0o644)
-    c = t.cluster(controllers=1, nodes=1, web=True, settings={"AuthAltParameters": "jwks=%s,userclaimfield=preferred_username" % path})
+    provider = "jwks=%s,userclaimfield=preferred_username," % path
+    parameters = provider + SCOPE
+    c = t.cluster(controllers=1, nodes=1, web=True, settings={"AuthAltParameters": parameters})
     for key, header in ((first, {"kid": "a"}), (second, {"kid": "b"}), (second, None)):
         equal(user_of(c, jwt.encode(claims(preferred_username=USER), key, "RS256", header)), USER, "the user of an RS256 token")
     for key, header in ((stranger, {"kid": "a"}), (stranger, None), (first, {"kid": "b"})):
@@ -113,7 +124,7 @@ def test_token_identity_provider(t):
         return rest.Client(rest.local.web_url(c.c), token, user).get(rest.MUSTER + "whoami")
 
     def signed(**more):
-        return jwt.encode(claims(**{"preferred_username": USER, "iss": "https://id.example", "aud": "hpc", **more}), first, "RS256")
+        return jwt.encode(claims(**{"preferred_username": USER, **more}), first, "RS256")
 
     large = signed(groups=["%036d" % number for number in range(200)])
     submit_with(c, large).refused("has %d bytes" % len(large), "8192")
@@ -128,22 +139,30 @@ def test_token_identity_provider(t):
     whoami("root", "games").refused(401, "jwks_allow_root")
     for name in ("daemon", "games"):
         submit_with(c, signed(preferred_username=name)).refused("system account " + name, "jwks_system_users")
-    warnings = c.run("musterd", "-t").ok().err
-    check("jwks_audience" in warnings and "jwks_issuer" in warnings, "musterd -t does not warn: %s", warnings)
-    parameters = "jwks=%s,userclaimfield=preferred_username," % path
-    restart_with(c, parameters + "jwks_audience=portal|hpc,jwks_issuer=https://id.example")
-    check("jwks_" not in c.run("musterd", "-t").ok().err, "musterd -t still warns")
+    submit_with(c, jwt.encode(claims(preferred_username=USER), first, "RS256", {"crit": ["unknown"]})).refused("header crit")
+    check("jwks_" not in c.run("musterd", "-t").ok().err, "musterd -t warns")
     for audience in ("hpc", ["wiki", "portal"]):
         equal(user_of(c, signed(aud=audience)), USER, "the user of a token for this cluster")
     for audience in ("wiki", "hp", "portal|hpc", "", None, [], [["hpc"]], 1):
         submit_with(c, signed(aud=audience)).refused("another application")
     for issuer in ("https://id.example.org", None, ["https://id.example"]):
         submit_with(c, signed(iss=issuer)).refused("another issuer")
-    restart_with(c, parameters + "jwks_system_users=gam|root|bin,jwks_min_uid=%d" % pwd.getpwnam("games").pw_uid)
+
+    for rest_of_line, missing in (("jwks_issuer=https://id.example,jwks_audience=|", "add jwks_audience=ID"),
+                                  ("jwks_audience=hpc", "add jwks_issuer=URL"), ("", "jwks_audience=ID")):
+        write_parameters(c, provider + rest_of_line)
+        c.run("musterd", "-t").refused(missing)
+        c.run("scontrol", "reconfigure").refused(missing)
+    c.stop("c1")  # As after an upgrade: the cluster goes on, without the provider.
+    c.start("c1")
+    submit_with(c, signed()).refused("sets jwks_audience and jwks_issuer")
+    check("provider's tokens are refused" in c.run("muster", "doctor").out, "muster doctor is silent")
+
+    restart_with(c, parameters + ",jwks_system_users=gam|root|bin,jwks_min_uid=%d" % pwd.getpwnam("games").pw_uid)
     equal([user_of(c, signed(preferred_username=name)) for name in ("bin", "games")], ["bin", "games"], "users that the site allows")
     submit_with(c, signed(preferred_username="daemon")).refused("system account daemon")
     submit_with(c, signed(preferred_username="root")).refused("jwks_allow_root")
-    restart_with(c, parameters + "jwks_allow_root,jwks_default_claims")
+    restart_with(c, parameters + ",jwks_allow_root,jwks_default_claims")
     equal(user_of(c, signed(sun="games")), "games", "the user with jwks_default_claims")
 
     equal([whoami(*pair).ok()["user"] for pair in ((USER, None), (USER, USER), ("root", "games"))], [USER, USER, "games"], "users")
@@ -153,7 +172,7 @@ def test_token_identity_provider(t):
         whoami("root", name).refused(401, "user")
 
     key_file(path, b'{"keys": [\n', 0o644)
-    restart_with(c, "jwks=" + path)
+    restart_with(c, parameters)
     wait_until("a message about the file", 10, lambda: path + ", line 2: not JSON" in c.read(c.dir + "/log/c1.log"))
     whoami(USER, None).refused(401, "not issued by this cluster")
 
@@ -171,7 +190,7 @@ def test_token_keys_reload(t):
     secrets = [os.urandom(32), os.urandom(32)]
     jwks, shared = key_file(t.dir + "/jwks.json", sets[0]), key_file(t.dir + "/jwt.key", secrets[0])
     c = t.cluster(controllers=1, nodes=1,
-                  settings={"AuthAltTypes": "auth/jwt", "AuthAltParameters": "jwks=%s,jwt_key=%s" % (jwks, shared)})
+                  settings={"AuthAltTypes": "auth/jwt", "AuthAltParameters": "jwks=%s,jwt_key=%s,%s" % (jwks, shared, SCOPE)})
     for path, content, keys, algorithm, faults in (
             (jwks, sets[1], private, "RS256", ((sets[1][:200], "not JSON"), (sets[1][:-2] + b', {"kty": "RSA"}]}', "key 2 needs"))),
             (shared, secrets[1], secrets, "HS256", ((secrets[1][:16], "has only 16 bytes"), (b"", "must be a file of 1")))):

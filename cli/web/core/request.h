@@ -51,7 +51,8 @@ struct web_request {
 	/* Who asks. USER is NULL until a controller has accepted the token. */
 	struct cli_caller caller;
 	const char *user;
-	bool is_superuser; /* root or SlurmUser */
+	bool is_superuser;			  /* root or SlurmUser */
+	int64_t token_issued_sec, void_until_sec; /* as in TokenDates */
 
 	/* For a handler's own queries: it has the caller's rights, and is set to ?at=. */
 	struct cli cli;

@@ -35,7 +35,7 @@ export function createHeader(cluster, logOut) {
     search.form,
     h("span", { id: "user", class: "muted" }, cluster.user),
     button("◐", toggleTheme, { id: "theme", class: "quiet", "aria-label": "Switch between light and dark", title: "Light or dark" }),
-    hasToken() && button("Log out", logOut, { id: "log-out", class: "quiet" }));
+    hasToken() && button("Log out", logOut, { id: "log-out", class: "quiet", title: "Revokes all your tokens" }));
 
   /** @param {string} open the name of the open view */
   function show(open) {

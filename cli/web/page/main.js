@@ -7,7 +7,8 @@ import { askForLogin } from "./login.js";
 import { finishLogin } from "./provider.js";
 import { loadRights } from "./rights.js";
 import {
-  asHeader, forgetToken, hasStoredLogin, hasToken, heldToken, joinOtherTabs, loginHasExpired, logOut, readToken, setToken, storeLogin,
+  asHeader, forgetToken, hasProviderLogin, hasStoredLogin, hasToken, heldToken, joinOtherTabs, loginHasExpired, logOut, readToken, setToken,
+  storeLogin,
 } from "./session.js";
 import { ask } from "./ui/actions.js";
 import { applyStoredTheme } from "./ui/theme.js";
@@ -65,6 +66,17 @@ function chooseFirstView({ generated }) {
   history.replaceState(null, "", linkTo(generated || params.has("from") ? "/timeline" : "/jobs", Object.fromEntries(params)));
 }
 
+/** A provider dates its tokens in whole seconds, so one from the second of the logout would be void too. */
+const NEXT_SECOND_MSEC = 1000;
+
+async function revokeAndLogOut() {
+  const [token, wait] = [heldToken(), hasProviderLogin() ? NEXT_SECOND_MSEC : 0];
+  const revocation = request("POST", "logout", {}, undefined, token).then(() => "", (error) => (error.status === 401 ? "" : error.message));
+  const [failure] = await Promise.all([revocation, logOut()]);
+  await new Promise((resolve) => setTimeout(resolve, wait));
+  if (failure) await ask("Your tokens are not revoked", `${failure} This browser has logged out. Run scontrol token revoke later.`, ["Close"]);
+}
+
 async function main() {
   applyStoredTheme();
   addEventListener("hashchange", () => addressHasLogin() && location.reload());
@@ -76,7 +88,7 @@ async function main() {
     const cluster = await loadRights().then(() => get("cluster", { history: "true" })).catch((error) => error);
     if (!(cluster instanceof Error)) {
       if (!current().view) chooseFirstView(cluster);
-      if (await runApplication(cluster) === "logged out") await logOut();
+      if (await runApplication(cluster) === "logged out") await revokeAndLogOut();
       location.reload();
       return;
     }

@@ -12,6 +12,7 @@ const SHARED_KEY = `muster-login ${new URL(".", location.href).pathname}`;
 /** Takes the place of an expired login, so that every tab can name the cause, and not only the first to be refused. */
 const EXPIRED_KEY = `${SHARED_KEY} expired`;
 const HANDOVER_MSEC = 200;
+const RECHECK_MSEC = 5000;
 
 const tabs = new BroadcastChannel(SHARED_KEY);
 
@@ -25,6 +26,7 @@ function storedLogin() {
 }
 
 export const hasStoredLogin = () => storedLogin() !== null;
+export const hasProviderLogin = () => Boolean((storedLogin() || {}).provider);
 export const hasToken = () => sessionStorage.getItem(TAB_KEY) !== null || hasStoredLogin();
 
 /** The token that this tab would use, without renewing it. Empty if there is none. */
@@ -85,11 +87,25 @@ export async function logOut() {
   if (login && login.provider) await revokeLogin(login.provider);
 }
 
+/**
+ * The provider knows nothing of a revocation, so a renewal must not bring a revoked login back.
+ * @param {string} token @param {string} successor
+ */
+async function mayReplace(token, successor) {
+  const headers = { "X-SLURM-USER-TOKEN": successor, "X-Muster-Page": "1" };
+  const reply = await fetch("muster/v1/whoami", { headers, cache: "no-store" }).then((response) => response.json()).catch(() => null);
+  return reply !== null && "user" in reply && claimsOf(token).iat > (reply.revoked_until || 0);
+}
+
 /** A refresh token may be good for one use only, so one tab renews for all. */
 const renewIfDue = () => navigator.locks.request(SHARED_KEY, async () => {
   const login = storedLogin();
   if (!login || !login.provider || Date.now() < login.provider.renewMsec) return;
   const renewed = await renewLogin(login.token, login.provider);
+  if (renewed.token !== login.token && !await mayReplace(login.token, renewed.token)) {
+    renewed.token = login.token;
+    if (renewed.provider) renewed.provider.renewMsec = Date.now() + RECHECK_MSEC;
+  }
   const current = storedLogin();
   if (current && current.token === login.token) localStorage.setItem(SHARED_KEY, JSON.stringify(renewed));
 });

@@ -5,6 +5,7 @@
 
 #include "log/auth/user_cache.h"
 #include "log/ctld/runtime/clock.h"
+#include "log/ctld/runtime/revocations.h"
 #include "log/ctld/runtime/tokens.h"
 
 static void wake(void *semaphore)
@@ -47,6 +48,9 @@ static int identify(struct ctl *c, const char *token, struct mu_arena *arena, ui
 			return code == MU_EUSER ? MU_EAUTH : code;
 	}
 	if (who.unprivileged && ctl_tokens_check_provider_user(c, who.token_user, who.uid, err))
+		return MU_EAUTH;
+	who.stamp.uid = who.uid;
+	if (ctl_revocations_check(&who, err))
 		return MU_EAUTH;
 	*ret_uid = who.uid;
 	return 0;

@@ -64,9 +64,10 @@ static void tell(struct ctl *c, void *arg)
 {
 	struct ctl_req *req = arg;
 	Mu__Event *event = req->request->event->event;
+	bool is_denial = event->kind_case == MU__EVENT__KIND_ASKED && event->asked->denied;
 
 	if (!sch_founded(c->st) ||
-	    (event->asked->denied && (c->disk_low || !ctl_denied_keep(event, MU_EPERM, ctl_mono_msec()))))
+	    (is_denial && (c->disk_low || !ctl_denied_keep(event, MU_EPERM, ctl_mono_msec()))))
 		ctl_req_free(c, req);
 	else
 		ctl_req_dispatch(c, req);
@@ -89,29 +90,16 @@ static bool is_repetition(const Mu__Request *r)
 	return seen;
 }
 
-void ctl_asked(struct ctl *c, struct ctl_req *of, bool denied)
+void ctl_tell_leader(struct ctl *c, Mu__Event *event)
 {
-	Mu__Asked asked = MU__ASKED__INIT;
-	Mu__Event event = MU__EVENT__INIT;
 	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__RequestId id = MU__REQUEST_ID__INIT;
 	Mu__Request request = MU__REQUEST__INIT;
 	uint8_t nonce[16];
 
-	asked.what = act_of(of->request, &of->arena);
-	if (!asked.what || c->follow || of->author->node || (!denied && is_repetition(of->request)))
-		return;
-	for (char *p = asked.what; *p; p++)
-		*p = *p < ' ' || *p > '~' ? '?' : *p;
-	diag(denied ? DIAG_VERBOSE : DIAG_INFO, "%s %s: %s", word(of->author->user),
-	     denied ? "was denied" : "requested", asked.what);
 	if (getrandom(nonce, sizeof nonce, 0) != sizeof nonce)
 		diag_fatal("Cannot get random bytes from the kernel.");
-	asked.has_denied = asked.denied = denied;
-	event.author = of->author;
-	event.kind_case = MU__EVENT__KIND_ASKED;
-	event.asked = &asked;
-	ask.event = &event;
+	ask.event = event;
 	id.has_birth_usec = id.has_nonce = 1;
 	id.birth_usec = ctl_now_usec(c);
 	id.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
@@ -131,4 +119,23 @@ void ctl_asked(struct ctl *c, struct ctl_req *of, bool denied)
 	}
 	req->author = req->request->event->event->author;
 	ctl_post(c, tell, req);
+}
+
+void ctl_asked(struct ctl *c, struct ctl_req *of, bool denied)
+{
+	Mu__Asked asked = MU__ASKED__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+
+	asked.what = act_of(of->request, &of->arena);
+	if (!asked.what || c->follow || of->author->node || (!denied && is_repetition(of->request)))
+		return;
+	for (char *p = asked.what; *p; p++)
+		*p = *p < ' ' || *p > '~' ? '?' : *p;
+	diag(denied ? DIAG_VERBOSE : DIAG_INFO, "%s %s: %s", word(of->author->user),
+	     denied ? "was denied" : "requested", asked.what);
+	asked.has_denied = asked.denied = denied;
+	event.author = of->author;
+	event.kind_case = MU__EVENT__KIND_ASKED;
+	event.asked = &asked;
+	ctl_tell_leader(c, &event);
 }

@@ -9,4 +9,7 @@
  */
 void ctl_asked(struct ctl *c, struct ctl_req *of, bool denied);
 
+/* Sends a copy of EVENT, which has its author, to the leader. Nobody waits for the answer. Any thread. */
+void ctl_tell_leader(struct ctl *c, Mu__Event *event);
+
 #endif

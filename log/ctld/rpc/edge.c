@@ -22,10 +22,12 @@
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/restore.h"
 #include "log/ctld/rpc/token.h"
+#include "log/ctld/rpc/token_gate.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/runtime/revocations.h"
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/read.h"
 #include "log/ctld/view/slow_query.h"
@@ -300,7 +302,10 @@ static void authorize(void *arg)
 		return;
 	}
 	ctl_req_hash(req);
-	route(c, req);
+	if (!c->follow && ctl_token_gate_applies(req))
+		ctl_token_gate(c, req, route);
+	else
+		route(c, req);
 }
 
 /* The sender's uid is known. */
@@ -314,6 +319,14 @@ static void admit(void *arg)
 		return;
 	}
 	bool is_reserved = req->who.is_node || (is_user(req) && is_privileged(c, req->who.uid));
+	struct mu_err err = {0};
+
+	/* At once, so that a revoked token uses up none of its user's limits. */
+	if (req->who.credential == MU_CREDENTIAL_TOKEN && ctl_revocations_check(&req->who, &err)) {
+		atomic_fetch_add(&c->n.refused_auth, 1);
+		ctl_req_fail(c, req, err.code, err.text);
+		return;
+	}
 	unsigned wait_msec = !is_reserved && is_rate_limited(req) ? ctl_traffic_take_token(req->who.uid, ctl_mono_msec()) : 0;
 
 	if (wait_msec) {

@@ -17,6 +17,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/site/removed_users.h"
 #include "log/ctld/storage/repair.h"
 #include "log/ctld/view/backup.h"
 #include "log/ctld/watch/cluster_time.h"
@@ -180,9 +181,11 @@ static void confirm(struct ctl *c, struct ctl_req *req, const char *what)
 		ctl_silence_confirm(c, req);
 	else if (!strcmp(what, "clock"))
 		ctl_cluster_time_confirm(c, req);
+	else if (!strcmp(what, "removals"))
+		ctl_removed_users_confirm(c, req);
 	else
 		ctl_req_fail(c, req, MU_EINVAL,
-			     mu_arena_printf(&req->arena, "Cannot confirm \"%.40s\"; expected outage or clock.", what));
+			     mu_arena_printf(&req->arena, "Cannot confirm \"%.40s\"; expected outage, clock or removals.", what));
 }
 
 void ctl_member(struct ctl *c, struct ctl_req *req)

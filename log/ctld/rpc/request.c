@@ -35,7 +35,9 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/runtime/tokens.h"
 #include "log/ctld/site/filter.h"
+#include "log/ctld/site/removed_users.h"
 #include "log/ctld/site/triggers.h"
 #include "log/ctld/site/user_names.h"
 #include "log/ctld/view/test_only.h"
@@ -661,6 +663,7 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 		return;
 	}
 	ctl_user_names_check_soon();
+	ctl_removed_users_check_soon();
 	set.config = mu_conf_fold(ask->config, &req->arena);
 	set.file = ask->file;
 	set.n_file = ask->n_file;
@@ -677,6 +680,8 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 	code = sch_admit(c->st, event, &err);
 	if (!code)
 		code = same_cluster(c, set.config, &err);
+	if (!code)
+		code = ctl_tokens_check_config(set.config, &err);
 	if (!code)
 		code = ctl_conf_fits(set.config, &err);
 	if (!code)

@@ -9,6 +9,7 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/runtime/revocations.h"
 #include "log/ctld/runtime/tokens.h"
 #include "log/os/diag.h"
 #include "proto/base/credential.h"
@@ -37,6 +38,8 @@ static int check_right(struct ctl *c, struct ctl_req *req, uint32_t uid, struct 
 		    "Tokens are issued only to users who authenticate without a token; unset SLURM_JWT");
 	if (uid != author->uid && !author->operator_)
 		return mu_fail(err, MU_EPERM, "Only root and SlurmUser can create tokens for other users");
+	if (ctl_revocations_of(uid).removed)
+		return mu_fail(err, MU_EUSER, "uid %u has been removed from the user directory", uid);
 	if (parameter(c, req, MU_WORD_AuthAltParameters_jwks) &&
 	    !parameter(c, req, MU_WORD_AuthAltParameters_jwt_key))
 		return mu_fail(err, MU_EDISABLED,
@@ -120,23 +123,37 @@ static void issue(struct ctl *c, struct ctl_req *req, const char *arg, ctl_audit
 	if (!spend_quota(c, req))
 		return;
 	claims.expires_sec = claims.issued_sec + sec;
+	claims.revoked_usec = ctl_revocations_of(claims.uid).revoked_usec;
 	auth_jwt_issue(ctl_tokens_keys(), c->keys.cluster_secret, &claims, &token);
 	diag_info("Issued a token for uid %u with a lifespan of %lld s, requested by %s.", claims.uid,
 		  (long long)sec, req->author->user);
 	ctl_req_fail(c, req, 0, (const char *)token.data);
 }
 
+bool ctl_token_is_verb(const Mu__Request *request, const char *verb)
+{
+	return request->ask_case == MU__REQUEST__ASK_CONTROL && request->control->verb &&
+	       strcmp(request->control->verb, verb) == 0;
+}
+
+uint32_t ctl_token_recipient(const struct ctl_req *req)
+{
+	const char *arg = req->request->control->arg;
+	const char *space = arg ? strchr(arg, ' ') : NULL;
+
+	return space && req->author->operator_ ? (uint32_t)strtoul(space + 1, NULL, 10) : req->author->uid;
+}
+
 bool ctl_token_is_request(const struct ctl_req *req)
 {
-	const char *verb = req->request->control->verb;
-
-	return verb && (strcmp(verb, "token") == 0 || strcmp(verb, "whoami") == 0);
+	return ctl_token_is_verb(req->request, "token") || ctl_token_is_verb(req->request, "whoami");
 }
 
 void ctl_token_answer(struct ctl *c, struct ctl_req *req, ctl_audit_fn *audit)
 {
 	const Mu__ControlAsk *ask = req->request->control;
 	const Mu__Author *author = req->author;
+	Mu__TokenDates dates = MU__TOKEN_DATES__INIT;
 	Mu__Reply reply = MU__REPLY__INIT;
 
 	if (strcmp(ask->verb, "token") == 0) {
@@ -146,6 +163,10 @@ void ctl_token_answer(struct ctl *c, struct ctl_req *req, ctl_audit_fn *audit)
 	reply.text = mu_arena_printf(&req->arena, "%u %u %d %s", author->uid, author->gid,
 				     !!author->operator_, author->user);
 	reply.caller = req->author;
+	dates.has_issued_sec = dates.has_void_until_sec = true;
+	dates.issued_sec = req->who.stamp.issued_sec;
+	dates.void_until_sec = ctl_revocations_of(author->uid).void_until_sec;
+	reply.token_dates = req->who.credential == MU_CREDENTIAL_TOKEN ? &dates : NULL;
 	ctl_req_answer(c, req, &reply);
 }
 
@@ -158,6 +179,7 @@ static struct link {
 	struct mu_hash token;
 	uint32_t uid;
 	int64_t expires_msec, lifespan_sec;
+	int64_t revoked_usec; /* a revocation after the link was made also voids the token that it gives */
 } links[LINKS_MAX];
 static int64_t last_link_serial;
 
@@ -196,6 +218,7 @@ static void issue_link(struct ctl *c, struct ctl_req *req, struct auth_jwt_claim
 		return;
 	claims.link_serial = last_link_serial = MAX(last_link_serial + 1, ctl_now_usec(c));
 	claims.expires_sec = claims.issued_sec + LINK_SEC;
+	claims.revoked_usec = link.revoked_usec = ctl_revocations_of(claims.uid).revoked_usec;
 	auth_jwt_issue(ctl_tokens_keys(), c->keys.cluster_secret, &claims, &token);
 	mu_hash_bytes(token.data, token.len, &link.token);
 	*place_for_link(link.uid) = link;
@@ -218,6 +241,7 @@ static void redeem_link(struct ctl *c, struct ctl_req *req, struct auth_jwt_clai
 		return;
 	}
 	claims.expires_sec = claims.issued_sec + link->lifespan_sec;
+	claims.revoked_usec = link->revoked_usec;
 	auth_jwt_issue(ctl_tokens_keys(), c->keys.cluster_secret, &claims, &token);
 	diag_info("Issued a token for uid %u with a lifespan of %lld s, for a login link.", claims.uid,
 		  (long long)link->lifespan_sec);
@@ -238,9 +262,7 @@ void ctl_token_login(struct ctl *c, struct ctl_req *req)
 
 bool ctl_token_link_allows(const Mu__Request *request)
 {
-	if (request->ask_case == MU__REQUEST__ASK_CONTROL)
-		return request->control->verb && strcmp(request->control->verb, "whoami") == 0;
-	return request->ask_case == MU__REQUEST__ASK_LOGIN;
+	return ctl_token_is_verb(request, "whoami") || request->ask_case == MU__REQUEST__ASK_LOGIN;
 }
 
 /* ---- the user of a request ---- */
@@ -288,6 +310,7 @@ static void finish(void *arg)
 	struct mu_err err = {0};
 	int code = who->token_user ? find_uid(id->ctl, who->token_user, &who->uid, &err) : 0;
 
+	who->stamp.uid = who->uid;
 	if (!code && who->unprivileged)
 		code = ctl_tokens_check_provider_user(id->ctl, who->token_user, who->uid, &err);
 	if (!code && who->as_user)

@@ -27,4 +27,10 @@ bool ctl_token_link_allows(const Mu__Request *request);
  * cache's thread. Otherwise it refuses the request. Does not block. */
 void ctl_token_identify(struct ctl *c, struct ctl_req *req, void (*next)(void *arg), void *arg);
 
+/* Whether REQUEST is the control request VERB. Any thread. */
+bool ctl_token_is_verb(const Mu__Request *request, const char *verb);
+
+/* The user who gets a token if REQ, with the verb "token", is granted. */
+uint32_t ctl_token_recipient(const struct ctl_req *req);
+
 #endif

@@ -7,6 +7,7 @@
 
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/runtime/revocations.h"
 #include "log/ctld/view/read.h"
 #include "log/ctld/watch/progress.h"
 #include "log/net/stream_secure.h"
@@ -129,7 +130,12 @@ static void answer(struct ctl *c, const struct wait *w)
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__JobRow copy;
 	uint8_t operator_key[STREAM_KEY];
+	struct mu_err err = {0};
 
+	if (req->who.credential == MU_CREDENTIAL_TOKEN && ctl_revocations_check(&req->who, &err)) {
+		ctl_req_fail(c, req, err.code, err.text);
+		return;
+	}
 	if (atomic_load(&c->removed) || may_be_outdated(c, req, job)) {
 		ctl_req_fail(c, req, MU_ENOTREADY, NULL);
 		return;

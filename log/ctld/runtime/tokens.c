@@ -82,24 +82,48 @@ static uint32_t read_uid_min(void)
 	return uid_min;
 }
 
-void ctl_tokens_review(const Mu__Config *conf, mu_conf_report report, void *arg)
+static bool are_enabled(const Mu__Config *conf)
 {
-	if (!mu_conf_AuthAltParameters_jwks(conf))
-		return;
-	if (!mu_conf_AuthAltParameters_jwks_audience(conf))
-		report(
-		    arg, MU_CONF_WARNING,
-		    "AuthAltParameters: the identity provider's tokens for other applications are accepted; "
-		    "set jwks_audience to this cluster's client ID");
-	if (!mu_conf_AuthAltParameters_jwks_issuer(conf))
-		report(arg, MU_CONF_WARNING,
-		       "AuthAltParameters: tokens of every issuer that uses the keys in jwks are accepted; "
-		       "set jwks_issuer to the provider's issuer URL");
+	return strcasestr(mu_conf_AuthAltTypes(conf), "auth/jwt") != NULL;
 }
 
-static void log_finding(void *arg, enum mu_conf_finding kind, const char *text)
+static bool has_item(const Mu__Config *conf, enum mu_conf_word list)
 {
-	diag_error("%s.", text);
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *text = mu_conf_word_text(conf, list, &arena);
+
+	return text && text[strspn(text, "|")];
+}
+
+int ctl_tokens_check_config(const Mu__Config *conf, struct mu_err *err)
+{
+	if (!are_enabled(conf) || !has_item(conf, MU_WORD_AuthAltParameters_jwks))
+		return 0;
+	bool has_audience = has_item(conf, MU_WORD_AuthAltParameters_jwks_audience);
+	bool has_issuer = has_item(conf, MU_WORD_AuthAltParameters_jwks_issuer);
+
+	if (has_audience && has_issuer)
+		return 0;
+	return mu_fail(err, MU_EINVAL,
+		       "AuthAltParameters: jwks would accept the identity provider's tokens for other "
+		       "applications or issuers; add %s%s%s",
+		       has_audience ? "" : "jwks_audience=ID (the claim aud of this cluster's tokens)",
+		       has_audience || has_issuer ? "" : " and ",
+		       has_issuer ? "" : "jwks_issuer=URL (the claim iss)");
+}
+
+/* A cluster that exists must start all the same, because nothing else is wrong with it. */
+static void report_open_provider(struct ctl *c)
+{
+	struct mu_err err = {0};
+
+	if (!ctl_tokens_check_config(c->conf, &err))
+		return;
+	if (!c->conf->local_error)
+		c->conf->local_error = mu_arena_strdup(&c->conf_arena, err.text);
+	ctl_health_raise(
+	    MU_HEALTH_PROVIDER_REFUSED,
+	    "the identity provider's tokens are refused, because jwks_audience or jwks_issuer is not set");
 }
 
 static struct stat version_of(const char *path)
@@ -180,9 +204,9 @@ void ctl_tokens_watch(const struct ctl *c)
 void ctl_tokens_load(struct ctl *c)
 {
 	auth_jwt_init(&keys);
-	if (!strcasestr(mu_conf_AuthAltTypes(c->conf), "auth/jwt"))
+	if (!are_enabled(c->conf))
 		return;
-	ctl_tokens_review(c->conf, log_finding, NULL);
+	report_open_provider(c);
 	shared_file.path = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwt_key, &keys.arena);
 	jwks_file.path = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks, &keys.arena);
 	/* slurm.conf(5): with jwks, no shared key is loaded by default. */

@@ -21,7 +21,8 @@ const struct auth_jwt *ctl_tokens_keys(void);
  * of a system account such as munge can act as root. 0 or MU_EAUTH. Any thread. */
 int ctl_tokens_check_provider_user(const struct ctl *c, const char *name, uint32_t uid, struct mu_err *err);
 
-/* Reports unknown options, and missing restrictions, as warnings. */
-void ctl_tokens_review(const Mu__Config *conf, mu_conf_report report, void *arg);
+/* MU_EINVAL if CONF has an identity provider without an audience or an issuer. No cluster is bootstrapped or reconfigured
+ * with such a file. A controller that has a cluster starts with it, and refuses that provider's tokens. */
+int ctl_tokens_check_config(const Mu__Config *conf, struct mu_err *err);
 
 #endif

@@ -6,6 +6,7 @@
 #include "log/ctld/commit/own_event.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/runtime/revocations.h"
 #include "log/ctld/site/program.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
@@ -143,6 +144,8 @@ static void consider(struct ctl *c, struct round *r, const Mu__TriggerRow *t, in
 
 	if (sch_trigger_expired(t, now_usec) && r->event.n_forget < FORGET_MAX)
 		r->forget[r->event.n_forget++] = t->id;
+	if (ctl_revocations_of(t->uid).removed)
+		return;
 	if (t->spent || triggers.running + r->event.n_run >= RUNNING_MAX ||
 	    (ordinary && triggers.users_running + r->users >= USERS_RUNNING_MAX) ||
 	    !sch_trigger_due(c->st, t, now_usec, takes_idle_turn(r, t), &arena))

@@ -664,6 +664,13 @@ static void read_log_page(struct ctl *c, struct ctl_req *req)
 	ctl_read_task(c, answer, req);
 }
 
+static void await_position(struct ctl *c, struct ctl_req *req)
+{
+	req->next = c->readers->wanting;
+	c->readers->wanting = req;
+	ask_position(c);
+}
+
 static void wants_position(struct ctl *c, void *arg)
 {
 	struct ctl_req *req = arg;
@@ -685,15 +692,13 @@ static void wants_position(struct ctl *c, void *arg)
 		ctl_read_query(c, answer, req);
 		return;
 	}
-	req->next = c->readers->wanting;
-	c->readers->wanting = req;
-	ask_position(c);
+	await_position(c, req);
 }
 
 void ctl_read_position(struct ctl *c, struct ctl_req *req, void (*then)(struct ctl *c, struct ctl_req *req))
 {
 	req->on_position = then;
-	wants_position(c, req);
+	await_position(c, req);
 }
 
 void ctl_read(struct ctl *c, struct ctl_req *req)

@@ -12,6 +12,7 @@
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/runtime/revocations.h"
 #include "log/ctld/runtime/trace.h"
 #include "log/ctld/view/base.h"
 #include "log/ctld/view/damage.h"
@@ -244,6 +245,7 @@ static void switched(struct ctl *c, void *arg)
 	c->chain = in->chain;
 	c->all_nodes_dirty = true;
 	ctl_node_keys_follow(c->st, NULL);
+	ctl_revocations_follow(c->st, NULL);
 	if (sch_founded(c->st))
 		ctl_reset_user_cache(sch_config(c->st));
 	ctl_groups_follow(c->st, NULL);

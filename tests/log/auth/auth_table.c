@@ -523,7 +523,7 @@ static void tokens(const char *as_user)
 	struct auth_sent sent;
 	auth_seen_clear();
 	struct auth_jwt jwt;
-	const struct auth_jwt_claims claims = {getuid(), "ann", now / sec, now / sec + 3600, 0};
+	const struct auth_jwt_claims claims = {getuid(), "ann", now / sec, now / sec + 3600, 0, 0};
 	auth_jwt_init(&jwt);
 	cluster.tokens = &jwt.checker;
 	auth_jwt_issue(&jwt, cluster.cluster_secret, &claims, &token);

@@ -1,0 +1,61 @@
+/* log/os/user_sources.c: see user_sources.h. */
+#include "log/os/user_sources.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { ENTRY_BYTES = 16 << 10 };
+
+bool user_sources_find_local(const uint32_t *uids, unsigned count, bool *ret_listed)
+{
+	FILE *file = fopen("/etc/passwd", "re");
+	struct passwd entry, *found = NULL;
+	char text[ENTRY_BYTES];
+	bool has_root = false;
+	int error = 0;
+
+	memset(ret_listed, 0, count * sizeof *ret_listed);
+	if (!file)
+		return false;
+	while ((error = fgetpwent_r(file, &entry, text, sizeof text, &found)) == 0) {
+		has_root = has_root || entry.pw_uid == 0;
+		for (unsigned i = 0; i < count; i++)
+			ret_listed[i] = ret_listed[i] || uids[i] == entry.pw_uid;
+	}
+	(void)fclose(file);
+	return has_root && error == ENOENT;
+}
+
+/* WORDS follow "passwd:". An action such as [NOTFOUND=return] counts as another source, which is the safe side. */
+static bool names_only_local_sources(char *words)
+{
+	words[strcspn(words, "#")] = '\0';
+	for (const char *word; (word = strsep(&words, " \t\r\n"));)
+		if (*word && strcmp(word, "files") != 0 && strcmp(word, "systemd") != 0)
+			return false;
+	return true;
+}
+
+bool user_sources_are_local(void)
+{
+	static const char key[] = "passwd:";
+	FILE *file = fopen("/etc/nsswitch.conf", "re");
+	char *line = NULL;
+	size_t size = 0;
+	bool are_local = false;
+
+	if (!file)
+		return false;
+	while (getline(&line, &size, file) > 0) {
+		char *start = line + strspn(line, " \t");
+
+		if (strncmp(start, key, strlen(key)) == 0)
+			are_local = names_only_local_sources(start + strlen(key));
+	}
+	free(line);
+	(void)fclose(file);
+	return are_local;
+}
