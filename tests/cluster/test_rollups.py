@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import re
 import resource
 import signal
 
@@ -26,6 +27,15 @@ def all_reports(server, build):
     return {" ".join([*report, zone]): sorted(server.sreport(build, "-nP", "-t", "Seconds", *report, "start=" + start, "end=" + end,
                                                              zone=zone).splitlines())
             for report in REPORTS for zone, start, end in WINDOWS}
+
+
+def with_idle_reservation(reports):
+    """Release 0.1.0 charged nobody for the idle reservation r0. Today its user u7 pays, with the accounts above that user."""
+    def charged(line):
+        return re.sub(r"^(a11\|u7\|cpu\||(?:a11|a9|a5|a3|a1|root)\|\|cpu\||yearly\|u7\|\|a11\|)(\d+)",
+                      lambda found: found[1] + str(int(found[2]) + 300672), line)
+
+    return {name: [charged(line) for line in lines] for name, lines in reports.items()}
 
 
 def limit_command():
@@ -69,7 +79,7 @@ def kill_at_write(server, write, build):
 def test_rollups_of_released_database(t):
     build, server = os.environ["MUSTER_BUILD"], HistoryServer(os.path.join(t.dir, "a"), NODES)
     unpack(special_case("no-rollups"), server.dir)
-    expected = json.loads(pathlib.Path(server.dir, "reports.json").read_text())
+    expected = with_idle_reservation(json.loads(pathlib.Path(server.dir, "reports.json").read_text()))
     days = days_to_roll_up(server, os.path.join(t.dir, "b"), build)
 
     os.symlink(server.view, os.path.join(server.dir, "view"))  # where muster-history looks
