@@ -98,7 +98,7 @@ def test_slow_answers_by_other_routes(t: Test) -> None:
     web = rest.Client(rest.serve(c), token)
     check_arrives(c, "muster-web", 15, lambda: [job["job_id"] for job in web.get(rest.SLURMDB + "jobs").ok()["jobs"]])
     pending = c.sbatch("--begin=now+1hour", "--wrap", "true")
-    check_arrives(c, "muster why", 1100, lambda: json.loads(output(c, "muster", "why", "--json", pending)()).keys(), SOCKET_PATIENCE_SEC)
+    check_arrives(c, "muster why", 15, lambda: json.loads(output(c, "muster", "why", "--json", pending)()).keys(), SOCKET_PATIENCE_SEC)
 
 
 @test(**PLAIN)
