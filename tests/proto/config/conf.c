@@ -397,6 +397,7 @@ Test(conf, keep)
 		   {"MusterKeepScripts=0", "MusterKeepScripts", "0", 0},
 		   {"ReturnToService=1", "MusterKeepEnvironments", "30days", 30 * 86400},
 		   {"PurgeJobEnvAfter=7days", "MusterKeepEnvironments", "7days", 7 * 86400},
+		   {"BlobRetention=90days", "MusterKeepEnvironments", "90days", 90 * 86400},
 		   {"PurgeJobAfter=24month", "MusterKeepJobs", "24months", 2 * 365 * 86400},
 		   {"PurgeEventAfter=1", "MusterKeepNodes", "1months", 365 * 86400 / 12},
 		   {"PurgeUsageAfter=1", "MusterKeepJobs", "0", 0},
