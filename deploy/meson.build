@@ -40,7 +40,7 @@ if with_controller
   endif
 endif
 
-install_data('create-account', install_dir: get_option('libexecdir') / 'muster', install_mode: 'rwxr-xr-x')
+install_data('check-upgrade', 'create-account', install_dir: get_option('libexecdir') / 'muster', install_mode: 'rwxr-xr-x')
 
 # A relative link also works below DESTDIR.
 bin_from_sbin = run_command('realpath', '--canonicalize-missing', '--no-symlinks', '--relative-to', unit_paths['SBINDIR'],
