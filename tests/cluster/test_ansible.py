@@ -60,6 +60,11 @@ def upgrade(site, play, packages):
     version, old_feature_version = version_of(packages), feature_version(site)
     play.variables["muster_slurmctld_parameters"] = ["hold_feature_version"]
     play.run("-e", "muster_version=" + version).refused("hold_feature_version is not active yet")
+    config = play.variables["muster_config"]
+    play.variables["muster_config"] += "MCSPlugin=mcs/user\n"
+    play.run().ok()
+    play.run("-e", "muster_version=" + version).refused("MCSPlugin=mcs/user", "Nothing is upgraded")
+    play.variables["muster_config"] = config
     play.run().ok()
     play.variables["muster_version"] = version
     before = daemons(site)
@@ -73,6 +78,10 @@ def upgrade(site, play, packages):
     for name in {name for name, _ in before}:
         equal(site[name].run("dpkg-query -W -f '${Version}' muster-client").ok().out, version, "the version on " + name)
     check(site["head1"].path("/var/backups/muster/before-%s/BACKUP" % version).exists(), "there is no backup")
+    configure = "/var/lib/dpkg/info/muster-controller.postinst configure 0.7.0"
+    site["head1"].run("echo MCSPlugin=mcs/user >>/etc/slurm/slurm.conf && " + configure).refused("MCSPlugin=mcs/user", "keeps running")
+    site["head1"].run("sed -i /MCSPlugin/d /etc/slurm/slurm.conf").ok()
+    equal(daemons(site), after, "the daemons after a package has refused the file")
     play.check_unchanged()
     equal(feature_version(site), old_feature_version, "the feature version under the hold")
     del play.variables["muster_slurmctld_parameters"]

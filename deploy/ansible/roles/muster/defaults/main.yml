@@ -24,8 +24,8 @@ muster_partitions:
 muster_config_files: {}
 # Further names in muster_config_files that the nodes need in /etc/slurm, such as a file that the prolog reads.
 muster_node_files: []
-# Modes of such files, as in {bmc-password: "0600"}. The owner is root, and the group is that of slurm. Without an entry, only the
-# account that runs a program can read it, and everybody can read a file that no key names as a program.
+# Modes of such files, as in {motd.txt: "0644"}. The owner is root, and the group is that of slurm. Without an entry, only the
+# account that runs a program can read it, and only root and slurm can read a file that neither commands nor jobs need.
 muster_file_modes: {}
 muster_key_dir: /etc/muster/keys
 
@@ -35,6 +35,7 @@ muster_node: ""
 muster_address: ""
 
 # Where muster-web listens. With a certificate and its key, which are files on this machine, it serves HTTPS.
+# Without them, an address other than loopback needs --behind-tls-proxy in muster_web_options.
 muster_web_listen: 127.0.0.1:6820
 muster_web_tls_certificate: ""
 muster_web_tls_key: ""

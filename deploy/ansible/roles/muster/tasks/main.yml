@@ -6,6 +6,15 @@
 - name: Add the repository
   ansible.builtin.import_tasks: repository.yml
 
+- name: Check whether the controllers can be upgraded
+  ansible.builtin.import_tasks: upgrade_check.yml
+  when: inventory_hostname in muster__installed_controllers
+  any_errors_fatal: true
+
+- name: Prepare the web servers for an upgrade
+  ansible.builtin.import_tasks: web_upgrade.yml
+  when: muster__is_web and not muster__is_new
+
 - name: Upgrade the controllers
   ansible.builtin.import_tasks: upgrade.yml
   when: inventory_hostname in muster__installed_controllers

@@ -43,6 +43,18 @@
     label: variables
   run_once: true
 
+- name: Check that tokens cross no network in clear text
+  ansible.builtin.assert:
+    that: muster_web_tls_key | length > 0 or muster_web_options is search('--behind-tls-proxy|--tls-cert') or exposed | length == 0
+    fail_msg: >-
+      muster_web_listen has {{ exposed | join(' ') }}, which is not a loopback address. Set muster_web_tls_certificate and
+      muster_web_tls_key, or add --behind-tls-proxy to muster_web_options if a proxy adds TLS.
+    quiet: true
+  vars:
+    exposed: "{{ muster_web_listen.split() | reject('match', 'unix:|localhost:|127[.]|.::1]:') | list }}"
+  when: muster__is_web
+  any_errors_fatal: true
+
 - name: Find the host's name and package manager
   ansible.builtin.setup:
     gather_subset: ["!all", "!min", platform, pkg_mgr]

@@ -1,18 +1,5 @@
 ---
-- name: Start the installed controllers
-  ansible.builtin.systemd:
-    name: musterd
-    state: started
-    enabled: true
-
-- name: Find the controllers whose packages change
-  ansible.builtin.package:
-    name: "{{ muster__packages }}"
-    use: "{{ muster_package_manager }}"
-  check_mode: true
-  register: muster__package_plan
-
-- name: Upgrade them
+- name: Upgrade the controllers whose packages change
   when:
     - not ansible_check_mode
     - muster__installed_controllers | intersect(ansible_play_hosts) | map('extract', hostvars, 'muster__package_plan')

@@ -30,9 +30,7 @@
 - name: Run muster-web
   ansible.builtin.include_tasks: daemon.yml
   vars:
-    credentials: /run/credentials/muster-web.service
-    tls: --tls-cert={{ credentials }}/cert --tls-key={{ credentials }}/key
     muster__unit: muster-web
     muster__options_file: muster-web
-    muster__options: MUSTER_WEB_OPTIONS="{{ tls if muster_web_tls_key else '' }} {{ muster_web_options }} {{ muster_web_listen }}"
+    muster__options: "{{ muster__web_options }}"
     muster__stamp: "{{ muster__start_settings }} {{ muster__tls.results | map(attribute='checksum', default='') | join }}"

@@ -18,8 +18,16 @@ muster__node_keys: [Prolog, Epilog, TaskProlog, TaskEpilog, PrologSlurmctld, Epi
 # The keys whose programs run as the job's user, and those whose programs may run as SlurmUser. The other programs run as root.
 muster__user_keys: "{{ muster__login_keys + ['TaskProlog', 'TaskEpilog'] }}"
 muster__slurm_keys: [PrologSlurmctld, EpilogSlurmctld, RebootProgram, SuspendProgram, ResumeProgram, ResumeFailProgram, ResvProlog,
-                     ResvEpilog, JobCompLoc]
+                     ResvEpilog, JobCompLoc, MailProg]
+# The files that commands read, or that all hosts fetch, and the lines that name further such files.
+muster__public_files: [slurm.conf, cgroup.conf, gres.conf, job_container.conf, oci.conf, plugstack.conf, topology.conf, topology.yaml]
+muster__public_lines:
+  '(?im)^[ \t]*include[ \t].*|^[^#\n]*?\b(?:(?:MusterClusters|PlugStackConfig) *= *\S+|(?:Prolog|Epilog) *= *"?[^/\s"]+)'
 muster__programs: "{{ muster__node_programs if muster__is_node else muster__login_programs }}"
+
+muster__web_tls: --tls-cert=/run/credentials/muster-web.service/cert --tls-key=/run/credentials/muster-web.service/key
+muster__web_options: >-
+  MUSTER_WEB_OPTIONS="{{ muster__web_tls if muster_web_tls_key else '' }} {{ muster_web_options }} {{ muster_web_listen }}"
 
 # It holds the files to check, and a stamp for each daemon with the settings that it was started with. Unlike a handler,
 # a stamp outlasts an interrupted run.
