@@ -77,7 +77,7 @@ def training_values(ssh_key):
         controller=dict(VALUES["controller"], **host_path("backups", "/srv/backups")),
         node=dict(VALUES["node"], memoryMiB=1500, conf="Feature=small", **host_path("pytorch", PYTORCH)),
         nodeSets={"gpu": {"replicas": 1, "memoryMiB": 600, "gpus": 1, "gpuResource": "example.com/gpu", "conf": "Feature=gpu"}},
-        backup={"enabled": True, "size": "1Gi"}, fetchJwks=True,
+        backup={"enabled": True, "size": "1Gi"}, fetchJwks=True, web={"behindTlsProxy": True},
         login={"ssh": {"enabled": True, "config": "PasswordAuthentication yes"}})
 
 
@@ -175,7 +175,7 @@ def check_web_page(lab):
         return lab.host.run("python3 -c " + shlex.quote(script % ("http://%s:6820/%s" % (address, path), {"X-SLURM-USER-TOKEN": token})))
     wait_until("the web page", 60, lambda: "<title>" in get("").out and get("slurm/v0.0.41/ping").code == 0, 2)
     listed = json.loads(get("slurm/v0.0.41/nodes").ok().out)["nodes"]  # Dynamic nodes are listed in the order in which they registered.
-    equal(sorted(node["name"] for node in listed), NODES, "the nodes that the server lists")
+    equal(sorted(node["name"] for node in listed), [GPU_NODE, *NODES], "the nodes that the server lists")
 
 
 def evict(lab, pod):
@@ -189,6 +189,8 @@ def upgrade_chart(lab):
     lab.wait_for_controllers()
     lab.wait_for_busy(NODES)
     evict(lab, NODES[0]).refused("disruption budget")
+    check("ExclusiveUser=YES" in lab.user("scontrol show partition debug").ok().out, "users still share nodes")
+    lab.user("curl -sS http://lab-web:6820/").refused("connect")
 
 
 def lose_controller(lab):
@@ -209,6 +211,10 @@ def change_values(lab):
     lab.host.run("""kubectl patch node kube --subresource status -p '{"status": {"capacity": {"example.com/gpu": 1}}}'""").ok()
     lab.host.path("/srv/values.json").write_text(json.dumps(training_values(lab.host.path("/srv/key.pub").read_text().strip())))
     lab.host.run(HELM % "upgrade" + " --set controller.replicas=5").refused("cannot change")
+    before = {name: pod["metadata"]["uid"] for name, pod in lab.pods().items() if "controller" in name}
+    lab.host.run(HELM % "upgrade" + " --set config=MCSPlugin=mcs/user", timeout=1000).refused("pre-upgrade")
+    check("MCSPlugin=mcs/user" in lab.host.run("kubectl logs job/lab-check").ok().out, "the check does not name the setting")
+    equal({name: lab.pods()[name]["metadata"]["uid"] for name in before}, before, "the controllers' pods after the refusal")
     lab.host.run(HELM % "upgrade", timeout=1000).ok()
     lab.wait_for_controllers()
     check("MaxTime=01:30:00" in lab.user("scontrol show partition debug").ok().out, "helm upgrade has not changed the time limit")
@@ -314,7 +320,6 @@ def test_helm_chart(t):
     with site.logs_on_failure():
         install(site)
         run_first_job(lab)
-        check_web_page(lab)
         t.say("installed")
         job = lab.start_job("kept")
         upgrade_chart(lab)
@@ -325,6 +330,7 @@ def test_helm_chart(t):
         equal(len(lab.user("cat kept.starts").ok().out.splitlines()), 2, "its tasks")
         t.say("upgraded")
         replace_nodes(lab)
+        check_web_page(lab)
         can_log_in = check_ssh(lab)
         check_service_monitor(lab)
         train_through_drain(lab)

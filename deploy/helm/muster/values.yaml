@@ -8,7 +8,7 @@ imagePullSecrets: []
 existingSecret: ""
 
 # Lines of slurm.conf. The chart writes the cluster's name, the controllers, and what dynamic nodes and the probes need.
-# Your value replaces all lines below, so keep MaxNodeCount and a partition.
+# Your value replaces all lines below, so keep MaxNodeCount and a partition. Without cgroups, partitions have ExclusiveUser=YES.
 config: |
   MaxNodeCount=1024
   SlurmdTimeout=60
@@ -59,7 +59,7 @@ backup:
   size: 50Gi
 
 # For single sign-on: the controllers fetch the identity provider's keys every minute. `config` then needs AuthAltParameters with
-# jwks=/var/lib/muster/jwks.json and jwks_issuer.
+# jwks=/var/lib/muster/jwks.json, jwks_issuer and jwks_audience.
 fetchJwks: false
 
 controller:
@@ -114,6 +114,8 @@ login:
 
 web:
   replicas: 1
+  # Set this if an ingress or another proxy adds TLS. Otherwise only kubectl port-forward reaches the server, which has no TLS.
+  behindTlsProxy: false
   # Options of muster-web.
   args: []
   resources: {}

@@ -46,6 +46,10 @@ slurm.conf: |
   MusterNodeEnrollment=stateless
   MusterHeartbeat=3
   AuthAltTypes=auth/jwt
+  {{- if regexMatch "(?im)^ *CgroupPlugin *= *disabled" (get (.Values.configFiles | default dict) "cgroup.conf") }}
+  # Without cgroups, a job can use all memory and GPUs of its node, so users do not share nodes.
+  PartitionName=DEFAULT ExclusiveUser=YES
+  {{- end }}
   {{- .Values.config | trim | nindent 2 }}
 {{- with .Values.configFiles }}
 {{ toYaml . }}

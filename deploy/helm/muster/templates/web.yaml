@@ -1,4 +1,16 @@
 {{- $id := list . "web" }}
+{{- $name := printf "%s-web" .Release.Name }}
+{{- $listen := list "127.0.0.1:6820" }}
+{{- if .Values.web.behindTlsProxy }}
+{{- $listen = list "--behind-tls-proxy" ":6820" }}
+{{- else if lookup "apps/v1" "Deployment" .Release.Namespace $name | dig "spec" dict | toJson | contains (quote ":6820") }}
+{{- range (lookup "networking.k8s.io/v1" "Ingress" .Release.Namespace "").items }}
+{{- if toJson .spec | contains (printf "%q:%q" "name" $name) }}
+{{- fail (printf "the Ingress %s would no longer reach %s; if it adds TLS, set web.behindTlsProxy=true, or else delete it" .metadata.name $name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- $probe := list "curl" "-fsS" "-o" "/dev/null" "http://127.0.0.1:6820/" | toJson }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -33,7 +45,7 @@ spec:
       containers:
         - name: web
           {{- include "muster.container" . | nindent 10 }}
-          args: {{ concat (list "muster-web") .Values.web.args (list ":6820") | toJson }}
+          args: {{ concat (list "muster-web") .Values.web.args $listen | toJson }}
           resources: {{ toJson .Values.web.resources }}
           securityContext:
             runAsUser: 65534
@@ -42,15 +54,15 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           startupProbe:
-            httpGet: {path: /, port: 6820}
+            exec: {command: {{ $probe }}}
             periodSeconds: 3
             timeoutSeconds: 5
             failureThreshold: 600
           readinessProbe:
-            httpGet: {path: /, port: 6820}
+            exec: {command: {{ $probe }}}
             timeoutSeconds: 5
           livenessProbe:
-            httpGet: {path: /, port: 6820}
+            exec: {command: {{ $probe }}}
             timeoutSeconds: 5
             failureThreshold: 12
           volumeMounts:
