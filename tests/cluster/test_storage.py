@@ -298,7 +298,7 @@ def test_backups_are_verified(t):
     old = hold_jobs(c, 5, 40)
     run_jobs(c, old, 40)
     restart(c, "c1")
-    table = storage.settled_table(c, "c1")
+    storage.settled_table(c, "c1")
     c.run("muster", "backup", "%s/view/backup" % where).refused("outside StateSaveLocation")
     c.run("muster", "backup", backup).ok()
     files = [path for path in backup.glob("*/**/*") if path.is_file() and path.stat().st_size]
@@ -315,6 +315,7 @@ def test_backups_are_verified(t):
         equal(os.listdir(where), ["lost+found"], "what a refused restore leaves")
         storage.flip(path)
     c.run("muster", "restore", backup, where, "--name=c1").ok()
+    table, = storage.blob_tables(where)
     c.start("c1")
     waiting = hold_jobs(c, 1)
     c.states()  # A write to the database that meets the damage would stop the controller.
