@@ -3,3 +3,4 @@ test('proto', executable('test_proto', 'value/values.c', 'schema/pb.c', 'config/
   args: ['--tap'], protocol: 'tap')
 test('proto fuzz', seeded, args: [executable('fuzz_proto', 'fuzz.c', dependencies: proto_dep), 'SEED'], timeout: 60)
 test('proto decode', seeded, args: [executable('decode_proto', 'schema/decode.c', dependencies: proto_dep), 'SEED'], timeout: 60)
+test('proto freeze rule', seeded, args: [executable('test_freeze_rule', 'freeze_rule.c', dependencies: [proto_dep, criterion_dep])], timeout: 120)
