@@ -18,6 +18,10 @@ enum sch_boot_status sch_boot_status(const struct sch_state *st, const char *nod
 /* Whether the registered agent of NODE, which must exist, has been heard within the last few heartbeats. */
 bool sch_node_is_heard(const struct sch_state *st, const char *node, int64_t now_usec);
 
+/* Whether an agent at address FROM must wait before it takes over NODE, which must exist. The registered host may only be
+ * cut off, and needs time to freeze its runs. */
+bool sch_node_awaits_freeze(const struct sch_state *st, const char *node, const char *from, int64_t now_usec);
+
 /* Whether MusterNodeEnrollment=stateless is in force. */
 bool sch_nodes_are_stateless(const struct sch_state *st);
 

@@ -42,6 +42,7 @@ sched_src = files(
     'policy/gpu_idle_check.c',
     'backfill/idle_gpus.c', 'backfill/idle_trial.c', 'state/idle_brake.c', 'state/idle_mark.c', 'state/idle_rule.c',
     'needs/features.c', 'needs/gpus.c', 'needs/released_resolved.c', 'needs/resolved.c', 'needs/shape.c',
+    'node/freeze.c',
     'node/node_set.c', 'node/outage.c', 'node/power.c', 'node/power_programs.c', 'node/power_request.c', 'node/service_status.c',
     'node/power_settings.c', 'node/reason.c', 'node/reboot.c', 'node/transition.c',
     'policy/account_change.c', 'policy/account_rows.c', 'policy/catalog.c', 'policy/config_history.c', 'policy/dynamic_nodes.c', 'policy/enroll.c', 

@@ -60,6 +60,8 @@
 #include "exec/agent/device_check.h"
 #include "exec/agent/end_reporter.h"
 #include "exec/agent/timeouts.h"
+#include "exec/agent/watchdog/keeper.h"
+#include "exec/agent/watchdog/watchdog.h"
 #include "exec/broadcast/receiver.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
@@ -122,7 +124,7 @@ static void usage(FILE *to)
 		    "  -V, --version    print the version and exit\n");
 }
 
-enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT, RECEIVE_BROADCAST, RECORD_GPUS, REPORT_END };
+enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT, RECEIVE_BROADCAST, RECORD_GPUS, REPORT_END, WATCHDOG };
 
 static const char *reload_pid;
 
@@ -208,6 +210,7 @@ static void read_options(struct agent *a, int argc, char **argv)
 					      {OUTPUT_READER_OPTION, no_argument, NULL, READ_OUTPUT},
 					      {BROADCAST_RECEIVER_OPTION, no_argument, NULL, RECEIVE_BROADCAST},
 					      {EXE_END_REPORTER_OPTION, no_argument, NULL, REPORT_END},
+					      {WATCHDOG_OPTION, no_argument, NULL, WATCHDOG},
 					      {"help", no_argument, NULL, 'h'},
 					      {"version", no_argument, NULL, 'V'},
 					      {0}};
@@ -249,6 +252,8 @@ static void read_options(struct agent *a, int argc, char **argv)
 			exit(record_gpus(optarg));
 		case REPORT_END:
 			exit(end_reporter_run(argv + optind, argc - optind));
+		case WATCHDOG:
+			exit(watchdog_run(argv + optind, argc - optind));
 		case READ_OUTPUT:
 			output_reader_run();
 		case RECEIVE_BROADCAST:
@@ -336,7 +341,7 @@ static void open_spool(struct agent *a)
 	if (a->spool_dir < 0)
 		diag_fatal("SlurmdSpoolDir=%s: %s%s", a->spool, safe_open_error(code ? -code : errno),
 			   geteuid() ? "; run the agent as root" : "");
-	a->lock_fd = openat(a->spool_dir, "agent.lock", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	a->lock_fd = openat(a->spool_dir, EXE_SPOOL_AGENT_LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (a->lock_fd < 0)
 		diag_fatal("%s/agent.lock: %s", a->spool, strerror(errno));
 	/* One that is being killed may still hold it for a moment. */
@@ -657,6 +662,7 @@ static void turn(struct agent *a, struct slots *p)
 	agent_enroll_turn(a);
 	if (!burst_next_turn(a)) /* The last orders are carried out first, and the ends meanwhile make one report. */
 		agent_cluster_turn(a);
+	keeper_turn(a);
 }
 
 static void take_stock(struct agent *a)
@@ -775,6 +781,7 @@ static void start(struct agent *a)
 	open_diag(a);
 	find_shepherd(a);
 	open_spool(a);
+	keeper_open(a);
 	write_pid(a, &a->conf_arena, true);
 	if (a->change_dir)
 		daemon_change_dir(a->log_file, a->spool);
@@ -841,6 +848,7 @@ int main(int argc, char **argv)
 	while (!a.stop)
 		turn(&a, &p);
 	diag_info("muster-agent on node %s is stopping; %zu jobs are left running", a.node, a.attempt_count);
+	keeper_close(&a);
 	plugin_host_stop();
 	agent_gpu_stop(&a);
 	agent_step_close(&a);

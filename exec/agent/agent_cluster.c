@@ -57,6 +57,7 @@
 #include "exec/agent/runtime/blob_cache.h"
 #include "exec/agent/runtime/ledger.h"
 #include "exec/agent/runtime/run_request.h"
+#include "exec/agent/watchdog/keeper.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/open_mark.h"
 #include "exec/common/spool.h"
@@ -159,6 +160,7 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	row.port = a->conf->port;
 	row.topology = a->topology;
 	row.has_confirms_runs = row.confirms_runs = true;
+	row.has_freezes_runs = row.freezes_runs = keeper_is_open();
 	row.host_name = a->host_name;
 	if (!a->registered) { /* scontrol may change them later. */
 		row.extra = a->extra;
@@ -212,8 +214,10 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	r.ask_case = MU__REQUEST__ASK_REGISTER;
 	r.register_ = &ask_body;
 	a->gpu.changed = false;
-	if (link == a->poll_link)
+	if (link == a->poll_link) {
 		a->asked = AGENT_ASKED_REGISTER;
+		keeper_ask_register();
+	}
 	ask(link, &r, AGENT_ASK_MSEC);
 }
 
@@ -245,6 +249,7 @@ static void ask_poll(struct agent *a)
 	p.check = host_check_result();
 	if (host_check_is_running())
 		p.wait_msec = MIN(p.wait_msec, (uint32_t)CHECK_WAIT_MSEC);
+	keeper_ask_poll(&p);
 	r.ask_case = MU__REQUEST__ASK_POLL;
 	r.poll = &p;
 	a->asked = AGENT_ASKED_POLL;
@@ -382,6 +387,18 @@ static void follow_controller_release(struct agent *a, const Mu__Reply *reply)
 		a->config_wanted = true; /* Their upgrade stores the keys that they ignored, under the same hash. */
 }
 
+/* The controllers drop the parts of a registration that their feature version does not have. */
+static void follow_feature_version(struct agent *a, const Mu__Reply *reply)
+{
+	static uint32_t known;
+
+	if (reply->feature_version <= known)
+		return;
+	known = reply->feature_version;
+	if (keeper_is_open() && !reply->watchdog)
+		a->register_wanted = true;
+}
+
 static void take_poll_answer(struct agent *a)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -424,6 +441,12 @@ static void take_poll_answer(struct agent *a)
 		take_config(a, reply);
 	else if (reply->answer_case == MU__REPLY__ANSWER_ORDERS)
 		take_orders(a, reply->orders, reply->origin);
+	if (asked == AGENT_ASKED_REGISTER) {
+		keeper_registered();
+	} else if (asked == AGENT_ASKED_POLL) {
+		keeper_polled(a, reply);
+		follow_feature_version(a, reply);
+	}
 	follow_clock_fault(a);
 	if (slurm_job_sent != slurm_jobs_present(a->node) || munge_fault_sent != (munge_check_fault() != NULL))
 		a->register_wanted = true;

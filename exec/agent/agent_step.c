@@ -42,6 +42,7 @@
 #include "exec/agent/runtime/client.h"
 #include "exec/agent/runtime/client_handshake.h"
 #include "exec/agent/runtime/listener.h"
+#include "exec/agent/watchdog/keeper.h"
 #include "exec/common/pattern.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/memory_budget.h"
@@ -822,6 +823,10 @@ static bool take_request(struct agent *a, struct agent_client *c, const struct s
 		return false;
 	if (f->kind == STREAM_SECURE)
 		return agent_handshake_take(a, c, f);
+	if (f->kind == STREAM_CONTACT) {
+		keeper_answer_contact(a, c, f->payload);
+		return false;
+	}
 	if (f->kind != STREAM_STEP_ASK && f->kind != STREAM_HOLD && f->kind != STREAM_USAGE_ASK &&
 	    f->kind != STREAM_ATTACH && f->kind != STREAM_LEAD && f->kind != STREAM_LIMIT && f->kind != STREAM_NOTIFY &&
 	    f->kind != STREAM_X11 && f->kind != STREAM_CALLER && f->kind != STREAM_OUTPUT_ASK)

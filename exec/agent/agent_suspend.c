@@ -9,6 +9,7 @@
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/runtime/attempt_record.h"
+#include "exec/agent/watchdog/keeper.h"
 #include "exec/cgroup/cgroup_join.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -65,6 +66,8 @@ static void suspend(struct agent *a, struct agent_attempt *t)
 
 static void resume(struct agent *a, struct agent_attempt *t)
 {
+	if (keeper_is_frozen(t))
+		return;
 	freeze(a, t, false);
 	exe_cgroup_signal(&a->host, t->cgroup, SIGCONT);
 }
@@ -92,6 +95,8 @@ void agent_suspend_follow(struct agent *a, struct agent_attempt *t)
 void agent_suspend_over(struct agent *a, struct agent_attempt *t)
 {
 	bool may_be_frozen = t->record->suspended || t->order->suspended || t->order->suspended_usec;
-	if (may_be_frozen && exe_cgroup_exists(&a->host, t->cgroup))
+	if (keeper_is_frozen(t)) /* It may have a successor, so it must not run a handler. */
+		exe_cgroup_kill_once(&a->host, t->cgroup);
+	else if (may_be_frozen && exe_cgroup_exists(&a->host, t->cgroup))
 		freeze(a, t, false);
 }

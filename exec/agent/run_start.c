@@ -18,6 +18,7 @@
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/blob_cache.h"
 #include "exec/agent/runtime/run_request.h"
+#include "exec/agent/watchdog/keeper.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
 #include "proto/value/signals.h"
@@ -98,6 +99,10 @@ void run_do_launch(struct agent *a, struct agent_attempt *t)
 
 	assert(t->facts.script == RUN_SCRIPT_ABSENT);
 	t->facts.work = (struct run_work){.state = RUN_WORK_BUSY};
+	if (keeper_is_frozen(t)) {
+		t->facts.work.retry_usec = exe_boot_usec() + AGENT_RETRY_USEC;
+		return;
+	}
 	if (needs_blob || !job_groups_resolve(a, t) || !gpus_allow_start(a, t))
 		return;
 	int code = run_has_script(t->order) ? prepare_script(a, t, &failure, &err) : 0;

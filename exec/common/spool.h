@@ -14,6 +14,10 @@
 
 enum { EXE_SPOOL_FILE_MAX = 64 << 20 };
 
+/* In SlurmdSpoolDir. The agent locks the first. The second exists while the watchdog has frozen the runs. */
+#define EXE_SPOOL_AGENT_LOCK "agent.lock"
+#define EXE_SPOOL_FROZEN "frozen"
+
 /* Writes DATA to NAME in the directory DIR beside and renames it into place; SYNC waits until file and
  * directory are on disk. 0 or MU_EIO. */
 int exe_spool_write(int dir, const char *name, const void *data, size_t len, mode_t mode, bool sync,

@@ -160,8 +160,11 @@ static void terminate(struct shep_step *s)
 	s->facts.was_terminated = true;
 	notify_ending(s, cause);
 	say_end(s, cause);
-	exe_cgroup_freeze(&s->host, s->order->cgroup, false, NULL);
-	exe_cgroup_signal(&s->host, s->order->cgroup, SIGCONT);
+	/* Without cgroups, this would undo the watchdog's freeze. */
+	if (faccessat(s->dir, "../" EXE_SPOOL_FROZEN, F_OK, 0)) {
+		exe_cgroup_freeze(&s->host, s->order->cgroup, false, NULL);
+		exe_cgroup_signal(&s->host, s->order->cgroup, SIGCONT);
+	}
 	/* A script can exit just before the signal, because its steps have died first. */
 	s->interrupted = s->order->step == MU_STEP_BATCH && exe_cause_is_everywhere(cause) &&
 			 !can_answer_sigterm(&s->task[0]);

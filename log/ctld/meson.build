@@ -17,6 +17,7 @@ musterd_exe = executable('musterd', files(
     '../shared/backup_files.c', '../shared/state_dir.c', 'view/damage.c', 'storage/open.c', 'storage/reclaim.c', 'storage/repair.c', 'storage/scrub.c',
     'view/backup.c', 'view/backup_room.c', 'view/base.c', 'view/keep.c', 'view/project.c', 'view/read.c', 'view/snapshot.c',
     'rpc/asked.c', 'rpc/edge.c', 'rpc/follow.c', 'rpc/follow_log.c', 'rpc/gauges.c', 'rpc/member.c', 'rpc/poll.c',
+    'rpc/watchdog_order.c',
     'rpc/blobs.c', 'rpc/normalize.c', 'rpc/request.c', 'rpc/resolve.c',
     'rpc/join.c', 'rpc/voters.c', 'runtime/quorum.c', 'runtime/tie_breaker.c',
     'rpc/old_agent.c', 'rpc/peer_release.c', 'runtime/repeat_limit.c',

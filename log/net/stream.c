@@ -42,7 +42,7 @@ static void set_u32(uint8_t *p, uint32_t v)
 static bool is_kind(uint8_t kind)
 {
 	return (kind >= STREAM_STEP_ASK && kind <= STREAM_SECURE) || kind == STREAM_NOTIFY ||
-	       kind == STREAM_OUTPUT_ASK || kind == STREAM_OUTPUT ||
+	       kind == STREAM_OUTPUT_ASK || kind == STREAM_OUTPUT || kind == STREAM_CONTACT ||
 	       (kind >= STREAM_CALLER && kind <= STREAM_BROADCAST) ||
 	       (kind >= STREAM_CONTROL_FIRST && kind <= STREAM_CONTROL_LAST);
 }

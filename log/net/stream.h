@@ -67,6 +67,8 @@ enum stream_kind {
 	STREAM_X11_DATA = 50,
 	STREAM_X11_CLOSE = 51,
 	STREAM_BROADCAST = 52,	   /* both ways: see log/broadcast/link.h */
+	STREAM_CONTACT = 61,	   /* watchdog -> agent: a node's name; GRANTED (empty) if that node has lost the controllers,
+				      else REFUSED */
 	STREAM_CONTROL_FIRST = 64, /* agent and shepherd (exec/common/shepherd.h) */
 	STREAM_CONTROL_LAST = 79
 };

@@ -9,6 +9,7 @@
 #include "proto/value/power.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/evolve_service.h"
+#include "sched/node/freeze.h"
 #include "sched/policy/priority.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
@@ -491,6 +492,8 @@ int sch__evolve_decided(struct sch_ev *ev)
 	int64_t limits = c->limits_usec;
 	for (size_t i = 0; i < d->n_lost; i++)
 		lost(ev, d->lost[i]);
+	if (d->n_lost)
+		sch__freeze_review(ev);
 	for (size_t i = 0; i < d->n_stop; i++)
 		stop(ev, d->stop[i]);
 	for (size_t i = 0; i < d->n_preempt; i++)

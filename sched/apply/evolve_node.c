@@ -24,6 +24,7 @@
 #include "sched/fault/node_verdict.h"
 #include "sched/fault/released/node_record.h"
 #include "sched/fault/released/v5_drain.h"
+#include "sched/node/freeze.h"
 #include "sched/node/power.h"
 #include "sched/node/power_programs.h"
 #include "sched/node/power_request.h"
@@ -350,6 +351,7 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	if (restarted)
 		sch__idle_gpus_forget_node(ev, n);
 	copy_words(n, said);
+	sch__freeze_registered(ev, n, said);
 	for (uint32_t i = 0; !said->confirms_runs && i < n->hold_count; i++) /* An older agent sends no receipt. */
 		sch__errand_received(ev, n->hold[i].job, n->hold[i].attempt, n->row->name);
 	if (sch__since(ev->st, SCH_LEVEL_FIRST_HEALTH_CHECK))
@@ -391,11 +393,6 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 
 /* ---- heartbeats ---- */
 
-static bool heard_bit(const ProtobufCBinaryData *b, uint32_t bit)
-{
-	return bit / 8 < b->len && b->data[bit / 8] >> (bit % 8) & 1;
-}
-
 /* Missing for a third of SlurmdTimeout: shown as not responding and given nothing new. */
 static void missed(struct sch_ev *ev, struct sch_node *n, int64_t last_usec)
 {
@@ -426,14 +423,16 @@ int sch__evolve_nodes_heard(struct sch_ev *ev)
 		if (n->row->base_state == NODE_UNKNOWN || n->row->base_state == NODE_FUTURE ||
 		    n->row->flags & MU_NODE_OFF)
 			continue;
-		if (!heard_bit(&h->heard, i))
+		if (!sch__summary_names(h, i))
 			missed(ev, n, last);
 		else if (n->row->refusal)
 			continue; /* The heartbeat is older than the refusal; a working agent registers again. */
 		else if (n->row->heard_usec || n->row->flags & NODE_FLAG_NO_RESPOND)
 			sch__node_heard(st, n, 0);
 	}
+	sch__freeze_follow_summary(ev);
 	st->cluster->heard_usec = ev->now;
+	sch__freeze_review(ev);
 	if (!sch__since(st, SCH_LEVEL_NODE_VERDICTS))
 		sch__v5_suspects_review(ev);
 	sch__drains_review(ev);

@@ -291,6 +291,7 @@ static void job_part(const struct sch_state *st, const struct sch_job *j, Mu__At
 	SCH_SET(o, restarts, j->restarts);
 	SCH_SET(o, run_base, j->run_base);
 	SCH_SET(o, whole_nodes, j->run && j->run->whole_nodes);
+	SCH_SET(o, never_frozen, j->run && j->run->never_frozen);
 	SCH_SET(o, earlier_run_usec, j->run ? j->run->recovery.earlier_run_usec : 0);
 	o->name_at_start = j->run ? (char *)sch__text(j->run->recovery.name_at_start) : NULL;
 	o->has_requeued = j->state == JOB_COMPLETING;

@@ -5,9 +5,11 @@
 
 #include "proto/value/states.h"
 #include "sched/state/launch_retry.h"
+#include "sched/state/plan.h"
 
 static_assert((int)SCH_CAUSE_WITH_RETRY == SCH_END_LAUNCH_RETRY, "see run_ends.def");
 static_assert((int)SCH_CAUSE_WITH_WAIT == SCH_END_LAUNCH_TRIAL, "see run_ends.def");
+static_assert((int)SCH_CAUSE_NOT_RECEIVED == SCH_END_NOT_RECEIVED, "see run_ends.def");
 
 enum requeue_rule { NEVER, ALWAYS, IF_ALLOWED, UNLESS_FORBIDDEN, WITH_PARTITION, WITH_RETRIES, IF_UNSTARTED };
 

@@ -539,6 +539,14 @@ static void store_granted(const struct sch_state *st, struct sch_job *j, const s
 	j->run->mem_gpu_mib = resolved.requested.mem_gpu_mib ? 0 : resolved.granted.mem_gpu_mib;
 }
 
+/* The nodes may be silent when the job is made requeueable later, so what they were told at the start is stored. */
+static void note_never_frozen(struct sch_ev *ev, struct sch_job *j)
+{
+	if (!j->run->alloc[0].node->row->freezes_runs || sch__job_requeues(ev->st, j))
+		return;
+	j->run->never_frozen = !sch__spec_open(j->spec, ev->arena)->cron;
+}
+
 /* In a sandbox, a job that runs in Slurm keeps its start time. */
 static void backdate_start(struct sch_ev *ev, struct sch_job *j)
 {
@@ -609,6 +617,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 		j->ntasks += j->shape->grows ? alloc[i].tasks : 0;
 		sch__hold_add(st, j, &alloc[i]);
 	}
+	note_never_frozen(ev, j);
 	int64_t exempt = sch__preempt_exempt_sec(st, j);
 	run->preempt_eligible_usec = exempt > 0 ? ev->now + exempt * SCH_USEC : 0;
 	sch__job_set_state(ev, j, JOB_RUNNING);

@@ -17,6 +17,11 @@ static inline int64_t sch__silence_start(const struct sch_state *st)
 	return cluster->timeouts_from_usec ? cluster->timeouts_from_usec : cluster->leader_since_usec;
 }
 
+static inline bool sch__summary_names(const Mu__NodesHeard *summary, uint32_t order)
+{
+	return order / 8 < summary->heard.len && summary->heard.data[order / 8] >> (order % 8) & 1;
+}
+
 /* Call this before the cluster's row names the new leader. Visits every node once. */
 void sch__timeouts_elected(struct sch_ev *ev);
 

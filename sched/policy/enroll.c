@@ -62,6 +62,16 @@ bool sch_node_may_change_key(const struct sch_state *st, const char *name)
 	       n->row->flags & (NODE_FLAG_POWERING_UP | NODE_FLAG_REBOOT_ISSUED) && !is_manual(sch__conf(st));
 }
 
+bool sch_node_awaits_freeze(const struct sch_state *st, const char *node, const char *from, int64_t now_usec)
+{
+	const struct sch_node *n = sch__node(st, node);
+	const Mu__NodeRow *row = n->row;
+	bool may_have_runs = n->hold_count && !row->frozen && !(row->flags & MU_NODE_OFF);
+
+	return row->watchdog_sec && may_have_runs && !sch__same(from, row->boot_host) &&
+	       silence_usec(st, row, now_usec) < SCH_USEC * row->watchdog_sec;
+}
+
 bool sch_node_may_be_replaced(const struct sch_state *st, const char *name, const char *from,
 			      int64_t now_usec)
 {
@@ -74,7 +84,7 @@ bool sch_node_may_be_replaced(const struct sch_state *st, const char *name, cons
 	/* Heartbeats are not recorded in these states. */
 	if (row->flags & MU_NODE_OFF || row->base_state == NODE_UNKNOWN || row->base_state == NODE_FUTURE)
 		return true;
-	if (sch__node_in_service(st, row, now_usec))
+	if (sch__node_in_service(st, row, now_usec) || sch_node_awaits_freeze(st, name, from, now_usec))
 		return false;
 	bool keeps_address = !(row->flags & (NODE_FLAG_DYNAMIC_NORM | NODE_FLAG_DYNAMIC_FUTURE));
 	bool is_other_host = keeps_address && !sch__same(from, row->boot_host);

@@ -178,10 +178,11 @@ struct sch_run {
 	int32_t exit_code, exit_signal, derived_code, derived_signal;
 	uint32_t pending_signal, signal_flags, signal_step, signal_uid;
 	bool signal_has_step, backfilled;
-	bool preferred;	  /* as in JobRow */
-	bool above_quota; /* as in JobRow */
-	bool whole_nodes; /* JobRow.run_whole_nodes */
-	bool stopped;	  /* the whole job was sent SIGSTOP, and no SIGCONT since */
+	bool preferred;	   /* as in JobRow */
+	bool above_quota;  /* as in JobRow */
+	bool whole_nodes;  /* JobRow.run_whole_nodes */
+	bool never_frozen; /* JobRow.run_never_frozen */
+	bool stopped;	   /* the whole job was sent SIGSTOP, and no SIGCONT since */
 	uint64_t signal_seq, signal_pos;
 	Mu__RunSignal **earlier_signal; /* as in JobRow */
 	uint32_t earlier_signal_count;

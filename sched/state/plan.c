@@ -415,12 +415,31 @@ uint32_t sch__part_reason(const struct sch_state *st, const struct sch_job *j, c
 	return REASON_None;
 }
 
-bool sch__waits_for_fence(const struct sch_state *st, const struct sch_job *j)
+bool sch__waits_for_node(const struct sch_job *j, const struct sch_alloc *a)
 {
-	if (!sch__conf(st)->requeue_needs_fence || !j->run)
+	if (a->released || !a->node)
 		return false;
-	bool open = j->run->left_count > 0;
-	for (uint32_t i = 0; i < j->run->alloc_count; i++)
-		open = open || !j->run->alloc[i].released;
-	return open;
+	const Mu__NodeRow *row = a->node->row;
+	bool is_real = row->confirms_runs; /* Simulated nodes do not say that. */
+
+	if (!is_real || row->flags & (NODE_FLAG_POWERED_DOWN | NODE_FLAG_POWERING_UP))
+		return false;
+	bool has_successor = a->attempt != j->attempt;
+
+	if (has_successor || j->run->end_cause == SCH_CAUSE_NOT_RECEIVED)
+		return false;
+	return !row->frozen || j->run->never_frozen;
+}
+
+bool sch__waits_for_fence(const struct sch_job *j)
+{
+	const struct sch_run *run = j->run;
+
+	for (uint32_t i = 0; run && i < run->alloc_count; i++)
+		if (sch__waits_for_node(j, &run->alloc[i]))
+			return true;
+	for (uint32_t i = 0; run && i < run->left_count; i++)
+		if (sch__waits_for_node(j, &run->left[i]))
+			return true;
+	return false;
 }

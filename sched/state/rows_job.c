@@ -145,6 +145,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, resv_end_usec, run->resv_end_usec);
 	SCH_SET(row, billing, run->billing);
 	SCH_SET(row, run_whole_nodes, run->whole_nodes);
+	SCH_SET(row, run_never_frozen, run->never_frozen);
 	SCH_SET(row, run_mem_gpu_mib, run->mem_gpu_mib);
 	SCH_SET(row, usage_factor_milli, run->usage_factor_milli);
 	row->part_qos = (char *)sch__text(run->part_qos);
@@ -424,6 +425,7 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->resv_end_usec = row->resv_end_usec;
 	run->billing = row->billing;
 	run->whole_nodes = row->run_whole_nodes;
+	run->never_frozen = row->run_never_frozen;
 	run->mem_gpu_mib = row->run_mem_gpu_mib;
 	run->usage_factor_milli = row->usage_factor_milli;
 	run->part_qos = sch__str(st, row->part_qos);

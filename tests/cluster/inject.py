@@ -34,14 +34,20 @@ def together(faults):
 
 # ---- network: needs a cluster with netns=True
 
-def socket_on(c, name, kind=socket.SOCK_STREAM):
-    """A socket in the network namespace of the daemon NAME."""
+@contextlib.contextmanager
+def inside(c, name):
+    """Puts this thread into the network namespace of the daemon NAME."""
     with open("/proc/thread-self/ns/net") as own, open("/run/netns/" + local.netns_name(c.c, name)) as other:
         check(libc.setns(other.fileno(), CLONE_NEWNET) == 0, "cannot enter the network of %s", name)
         try:
-            return socket.socket(socket.AF_INET, kind)
+            yield
         finally:
             libc.setns(own.fileno(), CLONE_NEWNET)
+
+
+def socket_on(c, name, kind=socket.SOCK_STREAM):
+    with inside(c, name):
+        return socket.socket(socket.AF_INET, kind)
 
 
 def reaches(c, source, target):

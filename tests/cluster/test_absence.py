@@ -5,10 +5,8 @@ import re
 import shutil
 import signal
 import subprocess
-import uuid
 
-import host_cgroups
-import inject
+from clones import start_clone
 from harness import USER, Skip, check, equal, local, test, wait_until
 from marked_jobs import Job
 
@@ -168,27 +166,6 @@ def test_empty_state_is_refused_by_nodes(t):
     equal(c.wait_ended(c.sbatch("-w", "n2", "--wrap", "true"))[job.id + 1][0], "COMPLETED", "a job on the idle node")
 
 
-def start_clone(t, c, node, same_boot=False):
-    """A second agent with the name and key of NODE, and a boot ID, spool, port and cgroups of its own."""
-    home = os.path.join(c.dir, "clone")
-    os.makedirs(os.path.join(home, "run"))
-    local.write(os.path.join(home, "boot"), "%s\n" % uuid.uuid4())
-    with open(os.path.join(c.dir, "muster.conf")) as file:
-        text = file.read()
-    for old, new in ((c.dir + "/spool", home + "/spool"), (c.dir + "/log/%n", c.dir + "/log/clone"), (c.c["run"], home + "/run"),
-                     ("Port=%d" % c.c["nodes"][node]["port"], "Port=%d" % local.free_ports(1)[0]),
-                     ("ClusterName=" + c.c["name"], "ClusterName=" + c.c["name"] + "-clone")):
-        text = text.replace(old, new)
-    local.write(os.path.join(home, "muster.conf"), text)
-    shutil.copy(os.path.join(c.dir, "cgroup.conf"), home)
-    words = ["-f", os.path.join(home, "muster.conf"), "-N", node]
-    c.c["nodes"]["clone"] = {"words": words}
-    if not same_boot:
-        inject.preload(c, "clone", "boot", MUSTER_BOOT_ID=os.path.join(home, "boot"))
-    c.start("clone")
-    t.after.append(lambda: host_cgroups.remove(c.c["name"] + "-clone"))
-
-
 @test(sizes="ci full", build="plain", prolog=False)
 def test_clone_beside_its_node(t):
     c = t.cluster(controllers=3, nodes=1, gpus=0, settings=QUICK)
@@ -206,7 +183,7 @@ def test_clone_beside_its_node(t):
 
 def replace_paused_node(t, same_boot):
     """The node that returns ends its run, and takes no other."""
-    c = t.cluster(controllers=1, nodes=1, gpus=0, settings=QUICK)
+    c = t.cluster(controllers=1, nodes=1, gpus=0, settings=dict(QUICK, SlurmdTimeout="12", ReturnToService="2"))
     lost = Job(c, "lost", "--no-requeue")
     local.signal_daemon(c.c, "n1", signal.SIGSTOP)
     t.before_down.append(lambda: local.signal_daemon(c.c, "n1", signal.SIGCONT))

@@ -159,7 +159,7 @@ def lose_node(t, number, returns):
     if returns:
         c.start("n2")
     else:
-        c.run("scontrol", "update", "nodename=n2", "state=down", "reason=dead").ok()
+        c.run("scontrol", "update", "nodename=n2", "state=down", "reason=dead", "fenced").ok()
     wait_gone(c, once, *jobs.values())
     for name, job in jobs.items():
         equal(runs(c, job), ["NODE_FAIL|n2", "COMPLETED|"] * (2 if name == "het" else 1), "the runs of " + name)

@@ -12,12 +12,13 @@ def test_lost_and_fenced(t):
         f.write('#!/bin/sh\necho "$1 by $SLURMD_NODENAME" >>%s/c/home/fenced\nuntil [ -e %s ]; do sleep 0.1; done\n' % (t.dir, gate))
     os.chmod(fence, 0o755)
     c = t.cluster(controllers=1, nodes=3, settings={"KillWait": "2", "SlurmdTimeout": "9", "MusterHeartbeat": "1", "ReturnToService": "2",
-                                                   "FenceProgram": fence, "RequeueNeedsFence": "yes"})
+                                                   "FenceProgram": fence})
     tough = c.sbatch("-N3", "--no-kill", "--mem", "200", "-o", "tough", "--wrap",
                      "srun sh -c 'touch on.$SLURMD_NODENAME; sleep 300'; srun -N2 -n2 printenv SLURMD_NODENAME >after", user=USER)
-    twin = c.sbatch("-x", "n1", "--mem", "16", "-o", "/dev/null", "--wrap", '[ -n "$SLURM_RESTART_COUNT" ] || { touch twin; sleep 300; }', user=USER)
+    twin = c.sbatch("-x", "n1", "--no-requeue", "--mem", "16", "-o", "/dev/null", "--wrap", '[ -n "$SLURM_RESTART_COUNT" ] || { touch twin; sleep 300; }', user=USER)
     for name in ("on.n1", "on.n2", "on.n3", "twin"):
         c.read(name, 30)
+    c.run("scontrol", "update", "jobid=%d" % twin, "requeue=1").ok()  # Its node does not freeze it.
     c.kill("n2")
     equal(wait_until("FenceProgram", 60, lambda: c.read("fenced", 60)), "n2 by n1\n", "who is fenced")
     wait_until("the twin's reason", 20, lambda: c.run("squeue", "-h", "-j", twin, "-o", "%r").out == "Cleaning\n")

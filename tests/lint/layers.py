@@ -89,6 +89,7 @@ LAYERS = {
     "exec/spank": NODE + "log/spank exec/common exec/cgroup exec/stepd",
     "exec/broadcast": NODE + "log/broadcast exec/common exec/cgroup",
     "exec/agent/runtime": NODE + "exec/common exec/cgroup exec/hardware exec/run",
+    "exec/agent/watchdog": NODE + "exec/common exec/cgroup exec/hardware exec/run exec/agent/*",
     "exec/agent/launch": NODE + "exec/common exec/cgroup exec/hardware exec/run exec/agent/*",
     "exec/agent": NODE + "exec/broadcast exec/common exec/cgroup exec/hardware exec/run exec/agent/*",
     "exec/fakenode": NODE,

@@ -4,6 +4,7 @@
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/run_progress.h"
+#include "exec/agent/watchdog/keeper.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gpu_meter.h"
@@ -172,7 +173,7 @@ void hang_watch_timer(struct agent *a)
 			continue;
 		if (run_progress_poll(t) && has_limits(t))
 			end_silence(t);
-		if (is_watched(t))
+		if (is_watched(t) && !keeper_is_frozen(t))
 			tick(t);
 	}
 }

@@ -6,6 +6,7 @@
 
 #include "exec/agent/launch/job_notices.h"
 #include "exec/agent/launch/agent_mail.h"
+#include "exec/agent/watchdog/keeper.h"
 #include "exec/common/spool.h"
 #include "proto/config/conf_shares.h"
 #include "proto/value/units.h"
@@ -67,7 +68,8 @@ void idle_watch_sample(struct agent_attempt *t, const struct gpu_reading *readin
 		t->idle_watch = mu_arena_alloc(&t->arena, sizeof *t->idle_watch);
 	struct idle_watch *w = t->idle_watch;
 	int64_t now = exe_boot_usec();
-	bool is_idle = !t->order->suspended && !t->order->wait_nodes && !holds(t, mu_gres_is_share);
+	bool is_idle = !t->order->suspended && !keeper_is_frozen(t) && !t->order->wait_nodes &&
+		       !holds(t, mu_gres_is_share);
 	bool has_gap = !w->sampled_usec || now - w->sampled_usec > GAP_MAX_USEC;
 
 	for (size_t i = 0; i < count; i++)

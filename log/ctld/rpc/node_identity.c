@@ -152,6 +152,11 @@ enum ctl_identity ctl_identity_check_poll(struct ctl *c, struct ctl_req *req, co
 			     "The node was heard from another boot a moment ago; checking that it has ended");
 		return CTL_IDENTITY_ANSWERED;
 	}
+	if (sch_node_awaits_freeze(c->st, row->name, sender.host, ctl_now_usec(c))) {
+		ctl_req_fail(c, req, MU_ENOTREADY,
+			     "The node has jobs on a host with another address; waiting for SlurmdTimeout");
+		return CTL_IDENTITY_ANSWERED;
+	}
 	/* An agent starts jobs only while it takes itself for registered. Any other needs the orders to report
 	 * the jobs that ended before the reboot. */
 	bool would_start_jobs = ask->agent_start_usec && row->boot_id.len;

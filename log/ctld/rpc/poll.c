@@ -12,6 +12,7 @@
 #include "log/ctld/rpc/node_checks.h"
 #include "log/ctld/rpc/node_identity.h"
 #include "log/ctld/rpc/poll.h"
+#include "log/ctld/rpc/watchdog_order.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/post.h"
@@ -245,6 +246,7 @@ static void poll_answer(struct ctl *c, struct ctl_poll *p, const Mu__OrderSet *s
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
 	Mu__Reply reply = MU__REPLY__INIT;
+	Mu__WatchdogOrder watchdog;
 
 	reply.has_code = 1;
 	reply.code = code;
@@ -254,6 +256,8 @@ static void poll_answer(struct ctl *c, struct ctl_poll *p, const Mu__OrderSet *s
 		tell_time(c, &reply);
 		tell_encryption(&reply);
 		ctl_node_checks_tell(p->node, &reply);
+		if (ctl_watchdog_order(c, p, &watchdog))
+			reply.watchdog = &watchdog;
 	}
 	mu_pb_pack(&reply.base, &body);
 	ctl_reply(c, p->call, &p->who, (struct mu_view){body.data, body.len});
@@ -317,7 +321,7 @@ static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 		poll_answer(c, p, NULL, MU_ENODENAME);
 	} else if (!must_ask_again(c, p) && prepare_set(c, p, set, &arena)) {
 		poll_answer(c, p, set, 0);
-	} else if (must || must_ask_again(c, p) || ctl_node_checks_is_new(p->node)) {
+	} else if (must || must_ask_again(c, p) || ctl_node_checks_is_new(p->node) || ctl_watchdog_has_news(c, p)) {
 		none.has_unchanged = none.unchanged = 1;
 		none.has_pos = 1;
 		none.pos = sch_pos(c->st);
@@ -367,6 +371,19 @@ static void answer_register(struct ctl *c, struct ctl_req *req, const char *node
 	mu_arena_free(&arena);
 }
 
+/* From the first one on, also where a walk over all is under way: those behind it may have changed since. */
+static void all_dirty(struct ctl *c)
+{
+	c->all_nodes_dirty = true;
+	c->dirty_from[0] = 0;
+}
+
+static void refresh_witnesses(struct ctl *c)
+{
+	if (ctl_watchdog_refresh(c))
+		all_dirty(c);
+}
+
 void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 {
 	const Mu__PollAsk *ask = req->request->poll;
@@ -397,6 +414,7 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 	p->who = req->who;
 	p->node = strdup(ask->node);
 	p->registered_pos = row->registered_pos;
+	p->witnesses_hash = ask->witnesses_hash;
 	p->has_base = ask->base_digest.len == MU_HASH_BYTES;
 	if (p->has_base)
 		memcpy(p->base_digest, ask->base_digest.data, MU_HASH_BYTES);
@@ -406,6 +424,7 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 	p->deadline_msec = ctl_mono_msec() + wait;
 	atomic_fetch_add(&c->requests, 1); /* the poll's own */
 	ctl_req_free(c, req);
+	refresh_witnesses(c);
 	if (poll_try(c, p, wait == 0))
 		return;
 	p->next = mu_map_get_str(&c->polls, p->node);
@@ -418,13 +437,6 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 static void mark(struct ctl *c, const char *node)
 {
 	mu_map_put_str(&c->dirty_nodes, node, c);
-}
-
-/* From the first one on, also where a walk over all is under way: those behind it may have changed since. */
-static void all_dirty(struct ctl *c)
-{
-	c->all_nodes_dirty = true;
-	c->dirty_from[0] = 0;
 }
 
 /* By job ID, the last struct mu_hash of sch_wide_job_hash. */
@@ -596,6 +608,7 @@ void ctl_poll_housekeeping(struct ctl *c)
 
 	if (c->polls.count && !c->all_nodes_dirty && ctl_sends_agents_away())
 		all_dirty(c);
+	refresh_witnesses(c);
 	wake_group_waits(c, now);
 	ctl_node_checks_housekeeping();
 	static uint64_t put_off_in;

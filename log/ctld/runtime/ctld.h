@@ -119,6 +119,7 @@ struct ctl_poll {
 	uint8_t base_digest[MU_HASH_BYTES];
 	bool has_base;
 	uint64_t registered_pos; /* of the registration under which it was accepted */
+	uint64_t witnesses_hash;
 	int64_t deadline_msec;
 };
 

@@ -171,7 +171,6 @@ static Mu__Config *random_config(struct world *w)
 	SET(c, slurmd_timeout_sec, chance(w, 20) ? 0 : 100 + below(w, 300));
 	SET(c, kill_wait_sec, 30);
 	SET(c, return_to_service, below(w, 3));
-	SET(c, requeue_needs_fence, chance(w, 20));
 	SET(c, job_requeue, chance(w, 80));
 	SET(c, max_job_count, 60);
 	if (w->wraps) {

@@ -38,6 +38,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/compare.h"
 #include "proto/config/conf.h"
 #include "proto/schema/event_type.h"
 #include "proto/value/hostlist.h"
@@ -287,6 +288,10 @@ static bool registers(struct story *s, const char *name, const char *boot, char 
 	mu__node_row__init(n);
 	r->inventory = n;
 	story_node_health(s, word, r);
+	if (story_value(word, "watchdog")) {
+		SET(n, confirms_runs, true);
+		SET(n, freezes_runs, mu_same_text(story_value(word, "watchdog"), "yes"));
+	}
 	n->topology = mu_arena_strdup(&s->arena, story_value(word, "topology"));
 	n->name = mu_arena_strdup(&s->arena, name);
 	SET(n, cpus, (uint32_t)number(word, "cpus", row->cpus));
