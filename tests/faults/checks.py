@@ -55,6 +55,24 @@ def records(jobs, marks, runs, excuses, sessions=()):
         started.add((mark.name, mark.restarts))
 
 
+def single_writers(jobs, writes, excuses):
+    """Check 1: a run does not write after its successor has begun to. A restore numbers the runs anew."""
+    for job in (job for job in jobs if writes.get(job.name, []) != sorted(writes.get(job.name, []))):
+        if any(job.time <= last for _, last in excuses.forgotten):
+            excuses.note("writes across a restore", job.name)
+        else:
+            yield Violation(1, "two runs of job %d (%s) wrote together" % (job.id, job.name))
+
+
+def freezes(frozen, nodes, faulty):
+    """Check 2: no fault of the controllers alone freezes a job. FAULTY are the NODES that had a fault of their own.
+
+    Where that is half of them, the others have too few witnesses."""
+    if 2 * len(faulty) < len(nodes):
+        for node in sorted(set(frozen) - set(faulty)):
+            yield Violation(2, "the healthy node %s froze its jobs" % node)
+
+
 def dependencies(jobs, marks, runs, excuses):
     """Check 1: no job starts before a job that it depends on has completed, unless that one ends in another way."""
     completed = {(run.name, run.restarts) for run in runs if run.state == "COMPLETED"}

@@ -10,11 +10,23 @@ mark() {
 	echo "$1 $SLURM_JOB_NAME ${SLURM_RESTART_COUNT:-0} $SLURMD_NODENAME $uptime ${SLURM_JOB_ID:-0}" >>"$directory/jobs/marks"
 }
 
+# Waits for the gate, and meanwhile writes the number of its run to a file that all runs of the job share.
+work() {
+	until
+		echo "${SLURM_RESTART_COUNT:-0}" >>"$directory/jobs/writes.$SLURM_JOB_NAME"
+		flock -s -w 1 -E 75 "$gate" true
+	do
+		status=$?
+		[ $status = 75 ] || return $status
+	done
+}
+
 [ ! -e "$directory/plugstack.conf" ] || [ -n "${MARKED_BY_PLUGIN-}" ] || mark unplugged
 unset MARKED_BY_PLUGIN
 if [ "${3-}" = task ]; then
 	[ "$SLURM_PROCID" = 0 ] || mark ready
-	exec flock -s "$gate" true
+	work
+	exit
 fi
 if [ "${3-}" = interactive ] && [ "$SLURM_PROCID" != 0 ]; then
 	flock -s "$gate" echo "done" || exit
@@ -30,7 +42,7 @@ if [ "$SLURM_JOB_NUM_NODES" -gt 1 ] && [ "${3-}" != interactive ]; then
 	srun -K "$directory/home/job.sh" "$directory" "$gate" task || exit
 else
 	mark ready
-	flock -s "$gate" true || exit
+	work || exit
 fi
 mark end
 if [ "${3-}" = interactive ]; then

@@ -1,5 +1,6 @@
 """Reads the state of a cluster as its users and operators do."""
 import http.client
+import pathlib
 import re
 
 import job_states
@@ -39,6 +40,11 @@ def states(bed, also_jobs):
     for first in range(0, len(ids), IDS_PER_QUERY):
         text += bed.insist("sacct", "-aXnP", "-j", ",".join(ids[first:first + IDS_PER_QUERY]), "-o", "JobID,State", via="login")
     return job_states.recorded(text + bed.insist("squeue", "-ah", "-t", "COMPLETING", "-o", "%i|COMPLETING", via="login"))
+
+
+def freezes(bed):
+    """How often each node has frozen its jobs."""
+    return {node: pathlib.Path(bed.dir, "log", node + ".log").read_text(errors="replace").count(" are frozen") for node in bed.nodes}
 
 
 def nodes(bed):

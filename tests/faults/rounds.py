@@ -83,6 +83,7 @@ class Rounds:
 
     def run(self, faults):
         self.bed.excuses.round_began = now()
+        freezes = observe.freezes(self.bed)
         threads = [self.spawn(self.run_fault, fault, faults) for fault in faults]
         draw, clients = random.Random(self.draw.random()), []
         for thread in threads:
@@ -98,6 +99,12 @@ class Rounds:
         self.totals["overlapping faults"] += sum(any(a is not b and a.began < b.ended and b.began < a.ended for b in faults)
                                                  for a in faults)
         self.check_healed()
+        self.check_freezes(freezes, faults)
+
+    def check_freezes(self, before, faults):
+        frozen = [node for node, count in observe.freezes(self.bed).items() if count > before[node]]
+        require(checks.freezes(frozen, self.bed.nodes, {fault.target for fault in faults if fault.kind.target == "node"}))
+        self.totals["nodes that froze their jobs"] += len(frozen)
 
     def nodes_in_service(self):
         """Resumes the nodes that a fault took out, as their operator would. The others must be in service by themselves."""
@@ -184,6 +191,7 @@ class Rounds:
         bed.eventually(lambda: checks.agreement(observe.accounting(bed)), 1)
         bed.excuses.skipped_ids = observe.skipped_ids(bed)
         require(checks.records(work.jobs, work.marks(), observe.runs(bed), bed.excuses, work.judged_sessions + work.sessions))
+        require(checks.single_writers(work.jobs, work.writes(), bed.excuses))
         runs = self.check_outcomes()
         self.check_sessions(runs)
         require(checks.dependencies(work.jobs, work.marks(), observe.runs(bed), bed.excuses))

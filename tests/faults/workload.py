@@ -30,6 +30,10 @@ class Workload:
         rows = (line.split() for line in (self.directory / "marks").read_text().split("\n")[:-1])
         return [Mark(event, name, int(restarts), node, float(time), int(job)) for event, name, restarts, node, time, job in rows]
 
+    def writes(self):
+        """{job name: the run of each of its writes, in their order}"""
+        return {path.name.partition(".")[2]: [int(run) for run in path.read_text().split()] for path in self.directory.glob("writes.*")}
+
     def submit(self, label, options, requeue=True, gate="open", insist=True, parents=(), expedite=False):
         name = "%s-%d" % (label, next(self.numbers))
         if parents:
