@@ -40,7 +40,7 @@ def paused(waiting: dist.ProcessGroup) -> Iterator[None]:
 
 
 def save(path: str, state: dict) -> None:
-    """Replaces the checkpoint atomically. A run on a node that was given up may still write, so each has its own file."""
+    """Replaces the checkpoint atomically. A killed run may leave its temporary file half written, so each has its own."""
     temporary = "%s.%s.tmp" % (path, os.environ.get("SLURM_RESTART_COUNT", "0"))
     with open(temporary, "wb") as file:
         torch.save(state, file)
