@@ -166,16 +166,17 @@ def test_feature_version_of_unadopted_cluster(t):
     old = previous_build()
     c = Site(t, ["SlurmctldHost=c1"], name=stored_clusters.NAME)
     local.link_programs(old, c.dir)
-    stored_clusters.unpack(stored_clusters.special_case("loopback-address"), c.path("c1", ""))
+    subprocess.run(["tar", "-xf", stored_clusters.special_case("user-names"), "-C", c.path("c1", ""),
+                    "--transform", "s,^state/c1,var/state,;s,^keys,etc/keys,", "state/c1", "keys"], check=True)
     c.start("c1")
     token = wait_until("a token", 60, lambda: c.run("muster", "controller", "token", host="c1").out.strip())
     c.join("c2", token).ok()
     c.join("c3", c.token()).ok()
     c.wait_all_up()
-    equal(level_of(c, "c1"), 2, "the feature version before the upgrade")
+    equal(level_of(c, "c1"), 6, "the feature version before the upgrade")
+    jobs = [c.run("sbatch", "--parsable", "-H", "--wrap", "true", host="c1").ok().out.strip()]
 
     local.link_programs(c.c["build"], c.dir)
-    jobs = ["1"]
     for host in ("c2", "c3", "c1"):
         c.kill(host, signal.SIGTERM)
         c.start(host)
