@@ -148,7 +148,7 @@ def test_most_nodes_silent(t):
     running.finish()
 
     c.run("muster", "controller", "confirm", "outage").refused("no outage")
-    c.run("muster", "controller", "confirm", "weather").refused("weather", "outage or clock")
+    c.run("muster", "controller", "confirm", "weather").refused("weather", "outage, clock or removals")
     c.kill("n1")
     c.kill("n2")
     expect_fault(c, "c1", "2 of 3 nodes")
