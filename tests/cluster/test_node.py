@@ -53,7 +53,7 @@ def test_agent_killed(t):
         expected = ("FAILED", "%d:0" % code) if code else ("COMPLETED", "0:0")
         equal(rows[job], expected + (name,), "end of job %d" % job)
         equal(c.read("ran." + name), "start\nend\n", "runs of job %d" % job)
-    wait_until("no process of a job left", 20, lambda: not local.below(c.c))
+    wait_until("no process of a job left", 20, lambda: not local.below(c.c, with_watchdogs=False))
     wait_until("no cgroup of a job left", 20, lambda: not [g for g in local.cgroups(c.c) if "job_" in g or "step_" in g])
 
 
@@ -71,7 +71,7 @@ def test_shepherd_killed(t):
     check(row[0] == "NODE_FAIL", "a job whose shepherd was killed is %s", row)
     shown = c.run("scontrol", "show", "job", job).out + "".join(c.run("sacct", "-n", "-P", "-j", job, "-o", "State,ExitCode,Reason").out)
     t.say("shown: %s", " ".join(w for w in shown.split() if w.startswith(("Reason=", "JobState="))))
-    wait_until("no process of the job left", 20, lambda: not local.below(c.c))
+    wait_until("no process of the job left", 20, lambda: not local.below(c.c, with_watchdogs=False))
     c.wait_idle(20)
 
 

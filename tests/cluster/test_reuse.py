@@ -85,7 +85,7 @@ def check_view(job_id, job, seen, max_rss_kib):
 
 
 def wait_for_nothing_kept(c):
-    wait_until("the end of the step daemons", 30, lambda: not local.below(c.c))
+    wait_until("the end of the step daemons", 30, lambda: not local.below(c.c, with_watchdogs=False))
     wait_until("the removal of the cgroups", 30, lambda: not [group for group in local.cgroups(c.c) if re.search("/(job|idle)_", group)])
     wait_until("the removal of the spool directories", 30, lambda: not glob.glob(c.dir + "/spool/n1/*job_*"))
 
@@ -253,7 +253,8 @@ def test_status_of_another_run(t):
     c.kill("n1")
     c.script("", "finish")
     files = ["%s/spool/n1/job_%d_1/step_batch.end" % (c.dir, job) for job in jobs]
-    wait_until("the ends of the scripts", 60, lambda: all(map(os.path.exists, files)) and not local.below(c.c))
+    wait_until("the ends of the scripts", 60,
+               lambda: all(map(os.path.exists, files)) and not local.below(c.c, with_watchdogs=False))
     shutil.copyfile(files[0], files[1])
     os.truncate(files[2], 0)
     c.start("n1")

@@ -371,7 +371,7 @@ def test_steps_in_turn(t):
     want = ["%d.%d|COMPLETED|0:0" % (job, number) for number in range(len(seen))]
     wait_until("the steps in the accounts", 30, lambda: [row for row in c.run("sacct", "-nP", "-j", job, "-o", "JobID,State,ExitCode").ok().out.split()
                                                          if "." in row] == want)
-    wait_until("no shepherd left", 20, lambda: not local.below(c.c))
+    wait_until("no shepherd left", 20, lambda: not local.below(c.c, with_watchdogs=False))
 
 
 @test()
