@@ -252,7 +252,8 @@ def test_pilot_configuration(t):
     text = re.sub("#.*", "", (into / "muster.conf").read_text())
     wanted = "SlurmctldPort=7820 SlurmdPort=7821 KillWait=7 MinJobAge=9 Nodes=n1 FirstJobId=33000000 AllowAccounts=lab " \
              "SlurmctldParameters=enable_configless,idle_on_node_suspend"
-    equal((set(wanted.split()) - set(text.split()), re.findall("/tmp/slurm|backup|SuspendProgram|MaxJobId", text)), (set(), []), "wrong settings")
+    unwanted = re.findall("/tmp/slurm|backup|SuspendProgram|MaxJobId", text)
+    equal((set(wanted.split()) - set(text.split()), unwanted), (set(), []), "wrong settings")
     check("PartitionName=p SuspendTime=60 Nodes=n1" in text, "the partition has lost its SuspendTime")
     equal((into / "gres.conf").read_text(), (DIR / "gres.conf").read_text(), "gres.conf")
     c.run("musterd", "-t", "-f", into / "muster.conf").ok()
