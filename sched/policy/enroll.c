@@ -67,8 +67,10 @@ bool sch_node_awaits_freeze(const struct sch_state *st, const char *node, const 
 	const struct sch_node *n = sch__node(st, node);
 	const Mu__NodeRow *row = n->row;
 	bool may_have_runs = n->hold_count && !row->frozen && !(row->flags & MU_NODE_OFF);
+	/* An agent on a controller's host uses that controller's socket while it is up, and the network otherwise. */
+	bool has_addresses = !sch__same(from, "localhost") && !sch__same(row->boot_host, "localhost");
 
-	return row->watchdog_sec && may_have_runs && !sch__same(from, row->boot_host) &&
+	return row->watchdog_sec && may_have_runs && has_addresses && !sch__same(from, row->boot_host) &&
 	       silence_usec(st, row, now_usec) < SCH_USEC * row->watchdog_sec;
 }
 

@@ -183,7 +183,7 @@ def test_clone_beside_its_node(t):
 
 def replace_paused_node(t, same_boot):
     """The node that returns ends its run, and takes no other."""
-    c = t.cluster(controllers=1, nodes=1, gpus=0, settings=dict(QUICK, SlurmdTimeout="12", ReturnToService="2"))
+    c = t.cluster(controllers=1, nodes=1, gpus=0, settings=QUICK)
     lost = Job(c, "lost", "--no-requeue")
     local.signal_daemon(c.c, "n1", signal.SIGSTOP)
     t.before_down.append(lambda: local.signal_daemon(c.c, "n1", signal.SIGCONT))

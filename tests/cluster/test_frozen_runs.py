@@ -5,6 +5,7 @@ import pathlib
 import signal
 import socket
 import struct
+import subprocess
 import threading
 import time
 
@@ -205,9 +206,13 @@ def test_killed_watchdog_is_replaced(t):
 
 @test(sizes="ci full", build="plain", prolog=False)
 def test_another_host_takes_the_name(t):
-    """The clone has another address, so the node's old host may still be running."""
-    c = cluster(t, nodes=2)
+    """The clone has the address of n2, so the node's old host may still be running."""
+    c = cluster(t, netns=True, nodes=2)
     writer = Writer(c, "n1")
+    network = "/run/netns/" + local.netns_name(c.c, "clone")
+    pathlib.Path(network).touch()
+    os.makedirs(os.path.join(c.c["run"], "clone", "munge"))
+    subprocess.run(["mount", "--bind", "/run/netns/" + local.netns_name(c.c, "n2"), network], check=True)
     with inject.paused(c, "n1"):
         start_clone(t, c, "n1")
         c.wait_logged("clone", "registered n1")
