@@ -3,9 +3,11 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "proto/config/conf.h"
+#include "proto/config/extra_keys.h"
 #include "proto/schema/level.h"
 #include "proto/schema/pb.h"
 #include "query/store/archive.h"
@@ -72,6 +74,7 @@ int view__keep_open(struct view *v, struct mu_err *err)
 
 struct keeper {
 	struct view *v;
+	const Mu__Config *file;
 	struct keep_round *round;
 	int64_t now_usec;
 	int64_t sec[MU_KEEP_TIERS];
@@ -492,6 +495,27 @@ static void count(struct view *v, const struct keep_round *r)
 	pthread_mutex_unlock(&v->lock);
 }
 
+/* The active period, or a longer one that the file asks for; 0 is for ever. Needs the view's lock. */
+static int64_t period_sec(const struct keeper *k, enum mu_keep_tier tier)
+{
+	int64_t active_sec = k->v->keep_sec[tier];
+	bool is_asked = tier == MU_KEEP_ENVIRONMENTS
+			    ? !mu_conf_purges_environments(k->file)
+			    : mu_conf_is_given(k->file, (enum mu_conf_key)mu_conf_find_key(mu_keep_key(tier)));
+
+	if (!is_asked)
+		return active_sec;
+	int64_t file_sec = mu_keep_sec(k->file, tier);
+
+	return active_sec && file_sec ? MAX(active_sec, file_sec) : 0;
+}
+
+static void read_periods(struct keeper *k)
+{
+	for (int i = 0; i < MU_KEEP_TIERS; i++)
+		k->sec[i] = period_sec(k, (enum mu_keep_tier)i);
+}
+
 /* A leader of the previous release does not send an environment again for days, unless AccountingStoreFlags is set. */
 static int read_pace(const struct keeper *k, struct blob_pace *ret)
 {
@@ -508,9 +532,9 @@ static int read_pace(const struct keeper *k, struct blob_pace *ret)
 	pthread_mutex_lock(&k->v->lock);
 	bool leader_resends = k->v->has_store_flags || pick_number(cluster, PB_ClusterRow_level) >= SCH_LEVEL_SECRETS;
 
-	ret->brief_sec = leader_resends ? k->v->brief_sec : 0;
-	ret->script_sec = k->v->keep_sec[MU_KEEP_SCRIPTS];
-	ret->environment_sec = k->v->keep_sec[MU_KEEP_ENVIRONMENTS];
+	ret->brief_sec = leader_resends && mu_conf_purges_environments(k->file) ? k->v->brief_sec : 0;
+	ret->script_sec = period_sec(k, MU_KEEP_SCRIPTS);
+	ret->environment_sec = period_sec(k, MU_KEEP_ENVIRONMENTS);
 	pthread_mutex_unlock(&k->v->lock);
 	return 0;
 }
@@ -520,7 +544,7 @@ static int purge_history(struct keeper *k, keep_sign sign, void *arg)
 	int code = entries(k, sign, arg);
 
 	pthread_mutex_lock(&k->v->lock); /* A cut takes its time. */
-	memcpy(k->sec, k->v->keep_sec, sizeof k->sec);
+	read_periods(k);
 	pthread_mutex_unlock(&k->v->lock);
 	if (code == 0)
 		code = checkpoints(k);
@@ -550,15 +574,16 @@ static int purge_blobs(struct keeper *k, bool with_scripts)
 	return code;
 }
 
-int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret, struct mu_err *err)
+int view_keep(struct view *v, const Mu__Config *file, keep_sign sign, void *arg, struct keep_round *ret,
+	      struct mu_err *err)
 {
-	struct keeper k = {.v = v, .round = ret, .err = err};
+	struct keeper k = {.v = v, .file = file, .round = ret, .err = err};
 	struct blob_pace pace;
 
 	*ret = (struct keep_round){0};
 	pthread_mutex_lock(&v->lock);
 	k.now_usec = v->seen.time_usec;
-	memcpy(k.sec, v->keep_sec, sizeof k.sec);
+	read_periods(&k);
 	bool filling = v->fill_to.pos != 0;
 	pthread_mutex_unlock(&v->lock);
 	if (filling || v->read_only)
@@ -573,10 +598,10 @@ int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret,
 	return code;
 }
 
-int view_purge_environments(struct view *v, struct mu_err *err)
+int view_purge_environments(struct view *v, const Mu__Config *file, struct mu_err *err)
 {
 	struct keep_round round = {.more = true};
-	struct keeper k = {.v = v, .round = &round, .err = err};
+	struct keeper k = {.v = v, .file = file, .round = &round, .err = err};
 	int code = 0;
 
 	pthread_mutex_lock(&v->lock);

@@ -30,10 +30,12 @@ struct keep_round {
 };
 /* One round over all tiers, bounded in records. Any thread, one at a time, beside the writer, whom it holds
  * up for a batch (some milliseconds). Nothing happens while history is being filled in. 0 or an error; what
- * was let go stays so. */
-int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret, struct mu_err *err);
+ * was let go stays so. FILE is the daemon's own configuration, which need not be active, or NULL. What it asks to keep
+ * for longer stays. */
+int view_keep(struct view *v, const Mu__Config *file, keep_sign sign, void *arg, struct keep_round *ret,
+	      struct mu_err *err);
 /* For a history server, which keeps everything else: purges all environments that are due. By the writer's thread. */
-int view_purge_environments(struct view *v, struct mu_err *err);
+int view_purge_environments(struct view *v, const Mu__Config *file, struct mu_err *err);
 /* The shortest span that any tier is kept for, in seconds; 0: everything is kept for ever. Any thread. */
 int64_t view_keep_shortest_sec(struct view *v);
 

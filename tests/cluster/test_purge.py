@@ -156,6 +156,15 @@ def test_site_keeps_environments(t):
     """The cluster that keeps nothing shows when the others would have purged theirs."""
     keeping = [t.cluster(label, controllers=1, nodes=1, gpus=0, settings={**SETTINGS, key: value})
                for label, key, value in (("a", "AccountingStoreFlags", "job_env"), ("b", "MusterKeepEnvironments", "30days"))]
+    inactive = t.cluster("d", controllers=1, nodes=1, gpus=0, settings={**SETTINGS, "MusterKeepScripts": "00:00:01"})
+    with open(inactive.dir + "/muster.conf", "a") as conf:  # Nothing activates this.
+        conf.write("MusterKeepEnvironments=365days\nMusterKeepScripts=365days\n")
+    inactive.stop("c1")
+    inactive.start("c1")
+    inactive.wait_registered()
+    check("365" not in "".join(line for line in inactive.run("scontrol", "show", "config").ok().out.splitlines() if "MusterKeep" in line),
+          "the restart has activated the file")
+    keeping.append(inactive)
     default = t.cluster(controllers=1, nodes=1, gpus=0, settings=SETTINGS)
     jobs = [(c, c.sbatch("--wrap", "true")) for c in [*keeping, default]]
 
@@ -166,7 +175,8 @@ def test_site_keeps_environments(t):
     for c, job in jobs:
         c.wait_ended(job)
     wait_until("the purge", 240, is_purged, pause=1)
-    equal([is_kept(*job) for job in jobs], [True, True, False], "which clusters have the environment")
+    equal([is_kept(*job) for job in jobs], [True, True, True, False], "which clusters have the environment")
+    inactive.run("sacct", "-j", jobs[2][1], "-B").ok()
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)

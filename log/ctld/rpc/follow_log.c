@@ -220,7 +220,7 @@ static int follow_once(struct followed *f, struct mu_err *err)
 	if (code && code != MU_ENOTREADY)
 		atomic_store(&f->lost, true);
 	if (!code && reply->log->n_entry)
-		code = view_purge_environments(f->view, err);
+		code = view_purge_environments(f->view, f->conf, err);
 	return code ? code : (int)reply->log->n_entry;
 }
 

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "log/client/conf_files.h"
 #include "log/ctld/runtime/ctld.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/view/keep.h"
@@ -26,6 +27,8 @@ struct ctl_keep {
 	int64_t blobs_state_usec; /* the time of the state at blobs_msec; it runs faster while a replica catches up */
 	int64_t span; /* the shortest, when it was last looked at */
 	struct keep_round round; /* the task's while it is busy */
+	struct mu_arena file_arena;
+	const Mu__Config *file; /* the controller's own, as it was last valid; the task's too */
 	int64_t due_usec;
 	int code;
 	struct mu_err err;
@@ -59,12 +62,31 @@ static void worked(struct ctl *c, void *arg)
 	k->again_msec = ctl_mono_msec() + (k->code ? TROUBLE_MSEC : k->round.more ? MORE_MSEC : rest);
 }
 
+/* A restart does not activate the file, and a purge cannot be undone. */
+static void read_file(const struct ctl *c, struct ctl_keep *k)
+{
+	struct mu_arena arena = {0};
+	struct mu_err err = {0};
+	Mu__Config *config = NULL;
+
+	if (conf_files_parse(c->opt.conf_path, NULL, NULL, &arena, &config, &err)) {
+		diag_debug("Purging by the last valid contents of the file: %s", err.text);
+		mu_arena_free(&arena);
+		return;
+	}
+	mu_arena_free(&k->file_arena);
+	k->file_arena = arena;
+	k->file = config;
+}
+
 static void work(struct ctl *c, void *arg)
 {
 	struct ctl_keep *k = arg;
 
+	if (!k->round.more)
+		read_file(c, k);
 	k->err = (struct mu_err){0};
-	k->code = view_keep(c->view, sign, c, &k->round, &k->err);
+	k->code = view_keep(c->view, k->file ? k->file : c->conf, sign, c, &k->round, &k->err);
 	ctl_post(c, worked, k);
 }
 

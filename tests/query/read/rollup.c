@@ -230,7 +230,7 @@ static void purge(struct world *w)
 {
 	struct keep_round round;
 
-	OK(view_keep(w->view, NULL, NULL, &round, &err));
+	OK(view_keep(w->view, NULL, NULL, NULL, &round, &err));
 }
 
 /* ---- comparison ---- */

@@ -344,7 +344,7 @@ Test(damaged_table, of_purged_events_allows_a_backup_by_record)
 		real_submit(&r, 1, 1, 0, true);
 		real_tick(&r, 200);
 		apply_all(v, &r);
-		cr_assert_eq(view_keep(v, sign, NULL, &round, NULL), 0);
+		cr_assert_eq(view_keep(v, NULL, sign, NULL, &round, NULL), 0);
 	}
 	cr_assert_gt(view_archive_first(v), damaged_pos + 1);
 	view_close(v);

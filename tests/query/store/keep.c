@@ -64,7 +64,7 @@ static struct keep_round keep(struct view *v, bool all)
 	struct keep_round round;
 
 	do
-		OK(view_keep(v, sign, NULL, &round, &err));
+		OK(view_keep(v, NULL, sign, NULL, &round, &err));
 	while (all && round.more);
 	return round;
 }
@@ -250,7 +250,7 @@ static void killed_round(const char *dir, const struct real *r, struct mu_seed *
 			_exit(1);
 		for (uint64_t pos = view_pos(v); pos < r->log.count; pos++) {
 			if (view_apply(v, &r->log.v[pos].e, 1, NULL) ||
-			    view_keep(v, sign, NULL, &round, NULL))
+			    view_keep(v, NULL, sign, NULL, &round, NULL))
 				_exit(1);
 		}
 		_exit(0);

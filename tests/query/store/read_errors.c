@@ -118,7 +118,7 @@ static int purge(struct mu_err *err)
 {
 	struct keep_round round;
 
-	return view_keep(view, sign, NULL, &round, err);
+	return view_keep(view, NULL, sign, NULL, &round, err);
 }
 
 static int reopen(struct mu_err *err)
