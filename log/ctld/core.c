@@ -138,6 +138,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	ctl_reservations_after_entry(c, entry->time_usec);
 	ctl_trace_entry(c, pos);
 	ctl_level_hold_committed(c);
+	ctl_removed_users_committed(c);
 	ctl_node_keys_follow(c->st, &c->changes);
 	ctl_groups_follow(c->st, &c->changes);
 	ctl_revocations_follow(c->st, &c->changes);

@@ -24,7 +24,7 @@ musterd_exe = executable('musterd', files(
     'runtime/key_use.c', 'rpc/node_identity.c', 'watch/links.c',
     'runtime/first_start.c', 'runtime/generation.c', 'rpc/enroll.c', 'rpc/node_checks.c', 'runtime/own_config.c', 'rpc/read_config.c',
     'runtime/groups.c', 'runtime/tokens.c', 'rpc/token.c',
-    'runtime/revocations.c', 'rpc/token_gate.c', 'rpc/join_tokens.c', 'site/removed_users.c', '../os/user_sources.c',
+    'runtime/revocations.c', 'rpc/token_gate.c', 'rpc/join_tokens.c', 'site/found_users.c', 'site/removed_users.c', '../os/user_sources.c',
     'rpc/analysis.c', 'rpc/gpu_use.c', 'rpc/output.c', 'rpc/restore.c',
     'rpc/crontab.c', 'rpc/job_owner.c', 'site/cron_access.c', 'site/reservations.c', 'site/time_zone.c', 'site/triggers.c', 'site/user_names.c',
     'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c', 'site/lua_review.c',

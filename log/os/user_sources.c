@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { ENTRY_BYTES = 16 << 10 };
@@ -27,35 +26,4 @@ bool user_sources_find_local(const uint32_t *uids, unsigned count, bool *ret_lis
 	}
 	(void)fclose(file);
 	return has_root && error == ENOENT;
-}
-
-/* WORDS follow "passwd:". An action such as [NOTFOUND=return] counts as another source, which is the safe side. */
-static bool names_only_local_sources(char *words)
-{
-	words[strcspn(words, "#")] = '\0';
-	for (const char *word; (word = strsep(&words, " \t\r\n"));)
-		if (*word && strcmp(word, "files") != 0 && strcmp(word, "systemd") != 0)
-			return false;
-	return true;
-}
-
-bool user_sources_are_local(void)
-{
-	static const char key[] = "passwd:";
-	FILE *file = fopen("/etc/nsswitch.conf", "re");
-	char *line = NULL;
-	size_t size = 0;
-	bool are_local = false;
-
-	if (!file)
-		return false;
-	while (getline(&line, &size, file) > 0) {
-		char *start = line + strspn(line, " \t");
-
-		if (strncmp(start, key, strlen(key)) == 0)
-			are_local = names_only_local_sources(start + strlen(key));
-	}
-	free(line);
-	(void)fclose(file);
-	return are_local;
 }

@@ -258,4 +258,72 @@ def test_directory_outage_is_no_removal(t):
     c.run("muster", "controller", "confirm", "removals").ok()
     wait_until("the confirmed removals", 60, lambda: removed() == uids[:3])
     wait_until("the end of the warning", 60, lambda: not users_are_missing(c), 0.3)
+
+    # The look-up of a deleted user may end in an error for ever.
+    (users.directory / ("fail.%d" % uids[3])).touch()
+    users.set_remote(*uids[4:])
+    wait_until("the warning about an error", 60, lambda: users_are_missing(c), 0.3)
+    wait_for_rounds()
+    equal(removed(), uids[:3], "users without access after an error")
+    c.run("muster", "controller", "confirm", "removals").ok()
+    wait_until("the confirmed removal", 60, lambda: removed() == uids[:4])
+    users.set_remote(uids[5])
+    wait_until("the next removal", 60, lambda: removed() == uids[:5])
+    c.run("scancel", *jobs.values()).ok()
+
+
+@test(build="plain", prolog=False)
+def test_removal_needs_an_earlier_answer(t):
+    """Each controller has its own view of the directory, and judges only users whom it has found before."""
+    users, uids = Users(t), list(range(61250, 61262))
+    new, early, late = uids[:3]
+    c = t.cluster(controllers=3, nodes=1, settings={"AuthAltTypes": "auth/jwt", "GroupUpdateTime": "1"})
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=test").ok()
+    views = {name: users.directory / name for name in c.controllers()}
+
+    def set_view(name, *known):
+        users.set_remote(*known)
+        (users.directory / "users.0").rename(views[name] / "users.0")
+
+    def start(name):
+        os.environ.update(LD_PRELOAD=local.find_build() + "/tests/cluster/libslow_directory.so", SLOW_DIRECTORY=str(views[name]))
+        c.start(name)
+        del os.environ["LD_PRELOAD"], os.environ["SLOW_DIRECTORY"]
+
+    def lead(name):
+        wait_until(name + " as the leader", 60, lambda: c.run("muster", "controller", "transfer", name) and c.leader() == name, 0.5)
+
+    def wait_for_rounds(name):
+        calls = views[name] / ("calls.%d" % uids[-1])
+        before = wait_until("a look-up", 60, lambda: calls.exists() and calls.stat().st_size)
+        wait_until("further look-ups", 60, lambda: calls.stat().st_size >= before + 4)
+
+    def removed():
+        return [uid for uid in uids[:3] if reason_of(c, jobs[uid]) == "UserRemoved"]
+
+    for name, view in views.items():
+        view.mkdir()
+        set_view(name, *(uids if name == "c1" else uids[1:]))
+        c.stop(name)
+        start(name)
+    lead("c1")
+    jobs = {uid: submit_as(c, uid) for uid in uids}
+    for name in ("c2", "c3"):
+        wait_for_rounds(name)
+
+    # The new leader lacks one user, and another has left since it last asked as a follower.
+    set_view("c2", *uids[2:])
+    lead("c2")
+    wait_until("the removal before the failover", 60, lambda: early in removed())
+    wait_for_rounds("c2")
+    equal(removed(), [early], "removed users")
+    c.wait_logged("c2", "taken for an outage")
+
+    for name in views:
+        c.stop(name)
+    for name in views:
+        set_view(name, *([new] if name == "c1" else []), *uids[3:])
+        start(name)
+    wait_until("the removal while no controller ran", 60, lambda: late in removed())
+    equal(removed(), [early, late], "removed users after the restart")
     c.run("scancel", *jobs.values()).ok()

@@ -2,12 +2,14 @@
 #include "log/ctld/site/removed_users.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "log/ctld/commit/own_event.h"
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/site/found_users.h"
 #include "log/os/diag.h"
 #include "log/os/nss.h"
 #include "log/os/offload.h"
@@ -29,24 +31,24 @@ enum {
 	GLANCE_SEC = 5
 };
 
-enum source { SOURCE_UNKNOWN, SOURCE_FILE, SOURCE_DIRECTORY };
 enum answer { NOT_ASKED, FOUND, MISSING, FAILED };
 
 struct user {
 	uint32_t uid;
-	enum source source; /* where the user was last found */
+	enum user_source source; /* where this controller last found the user */
 	enum answer answer;
 	bool is_queued;
-	int64_t gone_msec; /* since when the three conditions have held; 0: they do not */
+	int64_t gone_msec; /* since when the four conditions have held; 0: they do not */
 };
 
-/* The result of one look-up. For a missing user, the source is known only on a host without a directory. */
+/* The result of one look-up. */
 struct finding {
 	enum answer answer;
-	enum source source;
+	enum user_source source;
 };
 
 struct batch {
+	char state_dir[PATH_MAX];
 	unsigned count;
 	uint32_t uid[LOOKUPS_AT_A_TIME];
 };
@@ -56,7 +58,7 @@ struct batch {
 static struct {
 	struct mu_map users; /* struct user, by uid */
 	enum { IDLE, LISTING, ASKING } phase;
-	bool is_round;
+	bool is_round, is_leader;
 	uint64_t next_job, next_uid;
 	uint64_t serial; /* of the batch, so that it never gets the result of an abandoned one */
 	struct batch batch;
@@ -69,17 +71,20 @@ static int look_up(const char *what, const void *data, struct mu_buf *out, struc
 	const struct batch *batch = data;
 	bool is_in_file[LOOKUPS_AT_A_TIME];
 	bool has_file = user_sources_find_local(batch->uid, batch->count, is_in_file);
-	bool has_directory = !user_sources_are_local();
 
 	for (unsigned i = 0; i < batch->count; i++) {
 		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 		bool is_found = nss_user_by_id(batch->uid[i], &arena) != NULL;
-		struct finding finding = {FAILED, SOURCE_UNKNOWN};
+		struct finding finding = {is_found ? FOUND : FAILED, SOURCE_UNKNOWN};
 
-		if (has_file && is_found)
-			finding = (struct finding){FOUND, is_in_file[i] ? SOURCE_FILE : SOURCE_DIRECTORY};
-		else if (has_file && !errno && !is_in_file[i])
-			finding = (struct finding){MISSING, has_directory ? SOURCE_UNKNOWN : SOURCE_FILE};
+		if (!is_found && has_file && !errno && !is_in_file[i])
+			finding.answer = MISSING;
+		if (is_found && has_file) {
+			finding.source = is_in_file[i] ? SOURCE_FILE : SOURCE_DIRECTORY;
+			found_users_note(batch->state_dir, batch->uid[i], finding.source);
+		} else {
+			finding.source = found_users_source(batch->state_dir, batch->uid[i]);
+		}
 		mu_buf_add(out, &finding, sizeof finding);
 	}
 	return 0;
@@ -133,6 +138,7 @@ static void add_user(const struct ctl *c, uint32_t uid)
 
 	*user = (struct user){.uid = uid, .is_queued = true};
 	mu_map_put_u64(&watch.users, uid, user);
+	watch.glance_msec = 0;
 }
 
 static void begin(const struct ctl *c, bool is_round)
@@ -145,7 +151,7 @@ static void begin(const struct ctl *c, bool is_round)
 	for (uint64_t from = 0; sch_next_active_user(c->st, from, &uid); from = (uint64_t)uid + 1) {
 		struct user *known = mu_map_get_u64(&watch.users, uid);
 
-		if (known && is_removed(c, uid))
+		if (known && watch.is_leader && is_removed(c, uid))
 			known->is_queued = true;
 		add_user(c, uid);
 	}
@@ -153,9 +159,12 @@ static void begin(const struct ctl *c, bool is_round)
 		user->is_queued = true;
 	watch.is_round = is_round;
 	watch.phase = is_round ? LISTING : ASKING;
-	watch.next_job = watch.next_uid = 0;
-	if (is_round)
+	watch.next_uid = 0;
+	watch.glance_msec = ctl_mono_msec() + GLANCE_SEC * INT64_C(1000);
+	if (is_round) {
+		watch.next_job = 0;
 		watch.round_msec = INT64_MAX;
+	}
 }
 
 static void list_trigger_owners(const struct ctl *c)
@@ -165,20 +174,18 @@ static void list_trigger_owners(const struct ctl *c)
 		add_user(c, t->uid);
 }
 
-/* Adds the users whose jobs are all held, and the owners of services. */
-static void list_owners(const struct ctl *c)
+/* Adds the owners of jobs that have not been seen yet, also of held ones and services. Returns whether that was all. */
+static bool list_job_owners(const struct ctl *c)
 {
 	uint32_t job = 0, uid = 0;
 
 	for (unsigned i = 0; i < JOBS_AT_A_TIME; i++) {
-		if (!sch_next_job_owner(c->st, watch.next_job, &job, &uid)) {
-			list_trigger_owners(c);
-			watch.phase = ASKING;
-			return;
-		}
+		if (!sch_next_job_owner(c->st, watch.next_job, &job, &uid))
+			return true;
 		add_user(c, uid);
 		watch.next_job = (uint64_t)job + 1;
 	}
+	return false;
 }
 
 /* ---- judging ---- */
@@ -190,6 +197,11 @@ struct tally {
 static bool is_newly_missing(const struct ctl *c, const struct user *user)
 {
 	return user->answer == MISSING && !is_removed(c, user->uid);
+}
+
+static bool is_in_doubt(const struct ctl *c, const struct user *user)
+{
+	return (user->answer == MISSING || user->answer == FAILED) && !is_removed(c, user->uid);
 }
 
 static bool shows_removals(const struct tally *tally, bool needs_witness)
@@ -224,13 +236,13 @@ static void judge(struct ctl *c)
 	}
 	for (struct user *user = NULL; (user = next_user(user));) {
 		bool is_local = user->source == SOURCE_FILE;
-		bool is_gone = is_newly_missing(c, user) && !has_failure &&
+		bool is_gone = is_newly_missing(c, user) && user->source != SOURCE_UNKNOWN && !has_failure &&
 			       shows_removals(is_local ? &file : &directory, !is_local);
 		int64_t wait_sec = MIN(is_local && is_gone ? FILE_RECHECK_SEC : RECHECK_SEC, period_sec(c));
 
-		if (is_newly_missing(c, user))
+		if (is_in_doubt(c, user))
 			next_sec = MIN(next_sec, wait_sec);
-		if (is_newly_missing(c, user) && !is_gone)
+		if (is_in_doubt(c, user) && !is_gone)
 			undecided++;
 		if (!is_gone)
 			user->gone_msec = 0;
@@ -256,18 +268,21 @@ static void take_finding(struct ctl *c, struct user *user, struct finding findin
 {
 	user->answer = finding.answer;
 	user->is_queued = false;
-	if (finding.answer == FOUND || user->source == SOURCE_UNKNOWN)
+	if (finding.source != SOURCE_UNKNOWN)
 		user->source = finding.source;
+	if (!watch.is_leader)
+		return;
 	if (finding.answer == FOUND && is_removed(c, user->uid))
 		propose(c, user, MU__USER_OBSERVED__FACT__RETURNED);
-	if (!watch.is_round && is_newly_missing(c, user))
+	if (!watch.is_round && is_in_doubt(c, user))
 		ctl_removed_users_check_soon();
 }
 
-static void fill_batch(void)
+static void fill_batch(const struct ctl *c)
 {
 	uint64_t uid = 0;
 
+	(void)snprintf(watch.batch.state_dir, sizeof watch.batch.state_dir, "%s", c->state_dir);
 	for (const struct user *user; watch.batch.count < LOOKUPS_AT_A_TIME &&
 				      (user = mu_map_next_u64(&watch.users, watch.next_uid, &uid));) {
 		if (user->is_queued)
@@ -283,12 +298,13 @@ static void ask(struct ctl *c)
 	char name[64];
 
 	if (!watch.batch.count)
-		fill_batch();
+		fill_batch(c);
 	if (!watch.batch.count) {
-		if (watch.is_round)
+		if (watch.is_round && watch.is_leader)
 			judge(c);
+		else if (watch.is_round)
+			watch.round_msec = MIN(watch.round_msec, ctl_mono_msec() + period_sec(c) * 1000);
 		watch.phase = IDLE;
-		watch.glance_msec = ctl_mono_msec() + GLANCE_SEC * INT64_C(1000);
 		return;
 	}
 	(void)snprintf(name, sizeof name, "the user directory (check %llu)",
@@ -319,19 +335,33 @@ static void forget_all(void)
 	ctl_removed_users_check_soon();
 }
 
+void ctl_removed_users_committed(const struct ctl *c)
+{
+	for (size_t i = 0; i < c->changes.count; i++)
+		if (c->changes.v[i].key.kind == SCH_ROW_ACCESS)
+			watch.glance_msec = 0;
+}
+
 void ctl_removed_users_housekeeping(struct ctl *c)
 {
 	/* The users of a sandbox need not exist on its host. */
-	if (!c->leader_ready || c->suspect || mu_conf_is_sandbox(sch_config(c->st)))
+	bool is_off = !sch_founded(c->st) || c->suspect || mu_conf_is_sandbox(sch_config(c->st));
+
+	if (is_off || watch.is_leader != c->leader_ready)
 		forget_all();
-	else if (watch.phase == LISTING)
-		list_owners(c);
-	else if (watch.phase == ASKING)
-		ask(c);
-	else if (ctl_mono_msec() >= watch.round_msec)
+	watch.is_leader = c->leader_ready;
+	if (is_off)
+		return;
+	if (watch.phase == IDLE && ctl_mono_msec() >= watch.round_msec)
 		begin(c, true);
-	else if (ctl_mono_msec() >= watch.glance_msec)
+	if (list_job_owners(c) && watch.phase == LISTING) {
+		list_trigger_owners(c);
+		watch.phase = ASKING;
+	}
+	if (watch.phase == IDLE && ctl_mono_msec() >= watch.glance_msec)
 		begin(c, false);
+	if (watch.phase == ASKING)
+		ask(c);
 }
 
 void ctl_removed_users_check_soon(void)
@@ -348,7 +378,7 @@ void ctl_removed_users_confirm(struct ctl *c, struct ctl_req *req)
 		return;
 	}
 	for (struct user *user = NULL; (user = next_user(user));)
-		if (is_newly_missing(c, user))
+		if (is_in_doubt(c, user))
 			propose(c, user, MU__USER_OBSERVED__FACT__REMOVED);
 	ctl_removed_users_check_soon();
 	ctl_req_fail(c, req, 0, NULL);
