@@ -402,9 +402,11 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	rc = cli_image_ask(s->cli, args, &ask->image, &ask->container, err);
 	if (rc)
 		return rc;
+	char **masked = mu_export_mask_words("srun", (size_t)argc, argv, &s->cli->arena);
+
 	mu_buf_str(&text, "srun");
 	for (int i = 0; i < argc && text.len < 8192; i++)
-		mu_buf_printf(&text, " %s", mu_export_mask_word(i ? argv[i - 1] : NULL, argv[i], &s->cli->arena));
+		mu_buf_printf(&text, " %s", masked[i]);
 	for (size_t i = 0; i < text.len; i++)
 		text.data[i] = text.data[i] < 0x20 || text.data[i] > 0x7e ? '?' : text.data[i];
 	ask->request = describe_request(s, ask, spec);

@@ -30,10 +30,11 @@ const char *cli_absolute_path(struct mu_arena *arena, const char *path)
 static char *printable_line(struct mu_arena *arena, const char *name, int argc, char **argv)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
+	char **masked = mu_export_mask_words(name, (size_t)argc, argv, arena);
 
 	mu_buf_str(&line, name);
 	for (int i = 0; i < argc && line.len < LINE_BYTES; i++)
-		mu_buf_printf(&line, " %s", mu_export_mask_word(i ? argv[i - 1] : NULL, argv[i], arena));
+		mu_buf_printf(&line, " %s", masked[i]);
 	for (size_t i = 0; i < line.len; i++) {
 		if (line.data[i] == '\n' || line.data[i] == '\t')
 			line.data[i] = ' ';

@@ -9,6 +9,7 @@
 #include "proto/schema/fields.h"
 #include "proto/schema/rows.pb-c.h"
 #include "proto/value/export_list.h"
+#include "proto/value/options.h"
 
 static const char OPTION[] = "--export";
 /* Commands accept an abbreviation that is unique. */
@@ -92,18 +93,10 @@ static const char *export_list_at(const char *p, const char *end)
 	return is_blank(p[len]) ? skip_blanks(p + len, end) : NULL;
 }
 
-/* The same for the -v of qsub, in a text that starts at BEGIN. */
+/* The same for what would be the -v of qsub, in a text that starts at BEGIN. */
 static const char *pbs_list_at(const char *begin, const char *p, const char *end)
 {
-	enum { LOOK_BACK_BYTES = 1024 };
-
-	if (p == begin || !is_blank(p[-1]) || end - p < 3 || p[1] != 'v')
-		return NULL;
-	const char *line = p;
-
-	while (line > begin && p - line < LOOK_BACK_BYTES && line[-1] != '\n')
-		line--;
-	return contains(line, p, "#PBS") || contains(line, p, "qsub") ? skip_blanks(p + 2, end) : NULL;
+	return p == begin || !is_blank(p[-1]) || end - p < 3 || p[1] != 'v' ? NULL : skip_blanks(p + 2, end);
 }
 
 /* ---- the end of a list ---- */
@@ -159,6 +152,144 @@ static const char *line_word_end(const char *p, const char *end)
 	return p;
 }
 
+/* ---- whose option it is ---- */
+
+/* Other programs have a --exp or a -v too, so these count only among the options of our own commands. */
+struct place {
+	enum { ELSEWHERE, SLURM_OPTIONS, SLURM_DIRECTIVE, PBS_OPTIONS, PBS_DIRECTIVE } kind;
+	bool is_value;	/* the next word belongs to an option */
+	const char *at; /* how far a text has been read */
+};
+
+static bool ends_with(const char *from, const char *end, const char *text)
+{
+	return (size_t)(end - from) >= strlen(text) && contains(end - strlen(text), end, text);
+}
+
+static bool is_command(const char *from, const char *end, const char *name)
+{
+	size_t len = strlen(name);
+
+	return ends_with(from, end, name) && (from + len == end || *(end - len - 1) == '/');
+}
+
+static void take_command(struct place *place, const char *from, const char *end)
+{
+	place->is_value = false;
+	if (is_command(from, end, "sbatch") || is_command(from, end, "srun") ||
+	    is_command(from, end, "salloc") ||
+	    is_command(from, end, "drmaa")) /* the name in the SubmitLine of that library */
+		place->kind = SLURM_OPTIONS;
+	else if (ends_with(from, end, "#SBATCH") || ends_with(from, end, "#SLURM") ||
+		 ends_with(from, end, "#SCRON"))
+		place->kind = SLURM_DIRECTIVE;
+	else if (ends_with(from, end, "#PBS"))
+		place->kind = PBS_DIRECTIVE;
+	else
+		place->kind = ends_with(from, end, "qsub") ? PBS_OPTIONS : ELSEWHERE;
+}
+
+/* NAME may be abbreviated. One that is unknown may be a plugin's, and is assumed to take a value. */
+static bool long_option_takes_value(const char *name)
+{
+	bool is_known = false, takes_value = false;
+	size_t len = strlen(name);
+
+	for (const struct mu_option *o = mu_options; o < mu_options + OPT_COUNT; o++) {
+		if (!(o->commands & MU_SUBMITTERS) || strncmp(o->name, name, len) != 0)
+			continue;
+		if (!o->name[len])
+			return o->arg == MU_ARG_NEEDED;
+		is_known = true;
+		takes_value = takes_value || o->arg == MU_ARG_NEEDED;
+	}
+	return takes_value || !is_known;
+}
+
+static bool letters_take_value(const char *letters)
+{
+	for (; *letters; letters++)
+		for (const struct mu_option *o = mu_options; o < mu_options + OPT_COUNT; o++)
+			if ((o->commands & MU_SUBMITTERS) && o->letter == *letters && o->arg != MU_ARG_NONE)
+				return o->arg == MU_ARG_NEEDED && !letters[1];
+	return false;
+}
+
+/* Returns false if WORD ends the options of sbatch, srun or salloc. A variable may hold further ones. */
+static bool take_slurm_argument(struct place *place, const char *word)
+{
+	bool is_value = place->is_value;
+
+	place->is_value = false;
+	if (is_value || *word == '$' || strcmp(word, ":") == 0)
+		return true;
+	if (*word != '-' || strcmp(word, "--") == 0)
+		return false;
+	if (word[1] == '-')
+		place->is_value = !strchr(word, '=') && long_option_takes_value(word + 2);
+	else
+		place->is_value = letters_take_value(word + 1);
+	return true;
+}
+
+/* Reads one argument of a command. One that goes on at TO may hold a command itself, as that of --wrap does. */
+static void read_argument(struct place *place, const char *to)
+{
+	enum { WORD_BYTES_MAX = 1024 };
+	MU_CLEANUP(mu_buf_free) struct mu_buf word = {0};
+	const char *from = place->at;
+	const char *end =
+	    read_shell_word(from, to - from > WORD_BYTES_MAX ? from + WORD_BYTES_MAX : to, 0, &word);
+	const char *text = word.len ? (char *)word.data : "";
+	bool has_operator = word.len == (size_t)(end - from) && strpbrk(text, "|&");
+
+	if (end < to && (place->kind == PBS_OPTIONS ? !has_operator : take_slurm_argument(place, text)))
+		place->at = end;
+	else
+		place->kind = ELSEWHERE;
+}
+
+/* Reads on to the option at TO. Outside of options, quotes only separate words. */
+static void read_up_to(struct place *place, const char *to)
+{
+	while ((place->at = skip_blanks(place->at, to)) < to) {
+		const char *from = place->at, *end = from;
+
+		if (*from == '\n' ||
+		    (*from == ';' && place->kind != SLURM_DIRECTIVE && place->kind != PBS_DIRECTIVE)) {
+			*place = (struct place){.at = from + 1};
+		} else if (place->kind == SLURM_OPTIONS || place->kind == PBS_OPTIONS) {
+			if (from + 1 == to && is_quote(*from))
+				return;
+			read_argument(place, to);
+		} else {
+			while (end < to && !strchr(" \t\n;|&\"'`(=\\", *end))
+				end++;
+			if (place->kind == ELSEWHERE)
+				take_command(place, from, end);
+			place->at = end == from || (end < to && is_quote(*end)) ? end + 1 : end;
+		}
+	}
+}
+
+/* Where the list of the option at P begins, or NULL. */
+static const char *list_at(struct place *place, const char *begin, const char *p, const char *end,
+			   const char *known)
+{
+	const char *list = export_list_at(p, end);
+
+	if (list && (option_length(p, end) == strlen(OPTION) || known_list_end(list, end, known)))
+		return list;
+	if (list && p > begin && (is_blank(p[-1]) || is_quote(p[-1]) || p[-1] == '\n')) {
+		read_up_to(place, p);
+		return place->kind == SLURM_OPTIONS || place->kind == SLURM_DIRECTIVE ? list : NULL;
+	}
+	list = pbs_list_at(begin, p, end);
+	if (list)
+		read_up_to(place, p);
+	return place->kind == PBS_OPTIONS || place->kind == PBS_DIRECTIVE ? list : NULL;
+}
+
 /* ---- a text ---- */
 
 /* Each of these two gets the LIST of an option. If it has values, they append the text from *COPIED up to the list's end,
@@ -200,15 +331,17 @@ static bool mask_options(const char *begin, const char *end, enum mu_export_form
 			 struct mu_buf *out)
 {
 	const char *copied = begin;
+	struct place place = {.at = begin};
 
+	/* No shell has read this line, so all of it is qsub's. */
+	if (form == MU_EXPORT_LINE && end - begin > 4 && contains(begin, begin + 5, "qsub "))
+		place.kind = PBS_DIRECTIVE;
 	for (const char *p = begin; p < end && (p = memchr(p, '-', (size_t)(end - p)));) {
-		const char *list = export_list_at(p, end);
+		const char *list = list_at(&place, begin, p, end, known);
 		char quote = 0;
 
 		if (list && list[-1] == '=' && p > begin && is_quote(p[-1]))
 			quote = p[-1];
-		if (!list)
-			list = pbs_list_at(begin, p, end);
 		if (!list)
 			p++;
 		else if (form == MU_EXPORT_LINE)
@@ -268,17 +401,39 @@ char *mu_export_mask_text(const char *text, enum mu_export_form form, struct mu_
 	return mask_string(text, form, NULL, arena);
 }
 
-char *mu_export_mask_word(const char *previous, const char *word, struct mu_arena *arena)
+/* The length of WORD's beginning if that is --export, or else 0. */
+static size_t own_option_length(const struct place *place, const char *word)
 {
-	size_t before = previous ? option_length(previous, previous + strlen(previous)) : 0;
 	size_t len = option_length(word, word + strlen(word));
 
-	if (before && !previous[before])
-		return mu_export_mask_text(word, MU_EXPORT_LIST, arena);
-	if (!len || word[len] != '=')
-		return mu_export_mask_text(word, MU_EXPORT_SCRIPT, arena); /* such as that of --wrap */
-	return mu_arena_printf(arena, "%.*s=%s", (int)len, word,
-			       mu_export_mask_text(word + len + 1, MU_EXPORT_LIST, arena));
+	return len == strlen(OPTION) || place->kind == SLURM_OPTIONS ? len : 0;
+}
+
+char **mu_export_mask_words(const char *command, size_t count, char *const *words, struct mu_arena *arena)
+{
+	char **masked = mu_arena_alloc(arena, (count + 1) * sizeof *masked);
+	struct place place = {0};
+	bool is_list = false;
+
+	take_command(&place, command, command + strlen(command));
+	for (size_t i = 0; i < count; i++) {
+		const char *word = words[i];
+		size_t len = own_option_length(&place, word);
+
+		if (is_list)
+			masked[i] = mu_export_mask_text(word, MU_EXPORT_LIST, arena);
+		else if (len && word[len] == '=')
+			masked[i] =
+			    mu_arena_printf(arena, "%.*s=%s", (int)len, word,
+					    mu_export_mask_text(word + len + 1, MU_EXPORT_LIST, arena));
+		else
+			masked[i] =
+			    mu_export_mask_text(word, MU_EXPORT_SCRIPT, arena); /* such as that of --wrap */
+		is_list = len && !word[len];
+		if (place.kind != SLURM_OPTIONS || !take_slurm_argument(&place, word))
+			take_command(&place, word, word + strlen(word));
+	}
+	return masked;
 }
 
 /* ---- messages ---- */
@@ -286,18 +441,21 @@ char *mu_export_mask_word(const char *previous, const char *word, struct mu_aren
 /* The command of salloc or srun is only shown. The arguments of a batch script are passed to it, so they stay. */
 static void mask_command(Mu__JobSpec *spec, struct mu_arena *arena)
 {
-	const char *previous = NULL;
+	if (spec->batch || !spec->n_argv)
+		return;
+	char **words = mu_arena_alloc(arena, spec->n_argv * sizeof *words);
 
-	for (size_t i = 0; !spec->batch && i < spec->n_argv; i++) {
+	for (size_t i = 0; i < spec->n_argv; i++) {
 		const ProtobufCBinaryData *bytes = &spec->argv[i];
-		char *word =
-		    mu_arena_printf(arena, "%.*s", (int)bytes->len, bytes->len ? (char *)bytes->data : "");
-		char *masked = mu_export_mask_word(previous, word, arena);
 
-		if (masked != word)
-			spec->argv[i] = (ProtobufCBinaryData){strlen(masked), (uint8_t *)masked};
-		previous = word;
+		words[i] =
+		    mu_arena_printf(arena, "%.*s", (int)bytes->len, bytes->len ? (char *)bytes->data : "");
 	}
+	char **masked = mu_export_mask_words("", spec->n_argv, words, arena);
+
+	for (size_t i = 0; i < spec->n_argv; i++)
+		if (masked[i] != words[i])
+			spec->argv[i] = (ProtobufCBinaryData){strlen(masked[i]), (uint8_t *)masked[i]};
 }
 
 /* *KNOWN is the list of the last job before MESSAGE. The steps of a record follow their job, and srun's repeat its line. */

@@ -26,8 +26,8 @@ bool mu_export_mask(struct mu_view text, enum mu_export_form form, struct mu_buf
 
 /* The same for a string: TEXT itself, which may be NULL, or a copy in ARENA. */
 char *mu_export_mask_text(const char *text, enum mu_export_form form, struct mu_arena *arena);
-/* The same for one WORD of a command. PREVIOUS is the word before it, or NULL. */
-char *mu_export_mask_word(const char *previous, const char *word, struct mu_arena *arena);
+/* The same for each of the WORDS that follow COMMAND, which may be empty. The array is in ARENA. */
+char **mu_export_mask_words(const char *command, size_t count, char *const *words, struct mu_arena *arena);
 /* The same for all jobs, steps and scrontab events in MESSAGE, at any depth. */
 void mu_export_mask_message(ProtobufCMessage *message, struct mu_arena *arena);
 

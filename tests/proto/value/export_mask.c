@@ -32,6 +32,15 @@ Test(export_mask, texts)
 	    {MU_EXPORT_SCRIPT, "#SBATCH --export=A=it's\necho 'b'", "#SBATCH --export=A\necho 'b'"},
 	    {MU_EXPORT_SCRIPT, "#PBS -v A=1,B\nawk -v a=1\nqsub -vC=2 f",
 	     "#PBS -v A,B\nawk -v a=1\nqsub -vC f"},
+	    {MU_EXPORT_SCRIPT, "#SBATCH -J a;b --exp A=1\n", "#SBATCH -J a;b --exp A\n"},
+	    {MU_EXPORT_SCRIPT, "/bin/srun -lN 2 -J 'a b' --mem 1G $MORE \\\n--exp A=1 a --exp b=1",
+	     "/bin/srun -lN 2 -J 'a b' --mem 1G $MORE \\\n--exp A a --exp b=1"},
+	    {MU_EXPORT_SCRIPT, "j=$(sbatch -n $(nproc) \"--exp=A=1\" --expo B=2 f)",
+	     "j=$(sbatch -n $(nproc) \"--exp=A\" --expo B f)"},
+	    {MU_EXPORT_SCRIPT, "salloc -N1 srun -n1 : --exp A=1 a", "salloc -N1 srun -n1 : --exp A a"},
+	    {MU_EXPORT_SCRIPT, "sbatch --wrap=\"srun --exp A=1 a\"", "sbatch --wrap=\"srun --exp A a\""},
+	    {MU_EXPORT_SCRIPT, "qsub -N 'a|b' \\\n -v A=1 f", "qsub -N 'a|b' \\\n -v A f"},
+	    {MU_EXPORT_LINE, "qsub -N a|b -v A=1", "qsub -N a|b -v A"},
 	    {MU_EXPORT_TABLE, "#SCRON --export=A='x\n@daily echo 'y'\n",
 	     "#SCRON --export=A\n@daily echo 'y'\n"},
 	};
@@ -43,21 +52,52 @@ Test(export_mask, texts)
 	}
 }
 
+Test(export_mask, other_programs)
+{
+	static const char *const texts[] = {
+	    "python train.py --exp lr=0.1",
+	    "#SBATCH -n1\npython train.py --exp runs/lr=0.1",
+	    "srun python train.py --exp lr=0.1",
+	    "srun -n1 --exclusive -l train --expo=lr=0.1",
+	    "srun -N 1 -- train --exp lr=0.1",
+	    "sbatch train.sh --exp lr=0.1",
+	    "sbatch --wrap \"train --exp lr=0.1\"",
+	    "srun -V; train --exp lr=0.1",
+	    "ls; qsub j | awk -v n=1",
+	    "n=$(qsub j|awk -v n=1)",
+	    "ls; qsub j; awk -v n=1",
+	    "ls; qsub j && awk -v n=1",
+	};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+		cr_expect_str_eq(mu_export_mask_text(texts[i], MU_EXPORT_SCRIPT, &arena), texts[i]);
+		cr_expect_str_eq(mu_export_mask_text(texts[i], MU_EXPORT_LINE, &arena), texts[i]);
+	}
+}
+
 Test(export_mask, words)
 {
 	static const struct {
-		const char *previous, *word, *masked;
+		const char *command;
+		char *words[3];
+		const char *last;
 	} rows[] = {
-	    {NULL, "--export=A=x y,B=2", "--export=A,B"},
-	    {"--exp", "A=x y", "A"},
-	    {"--export-file", "a=b", "a=b"},
-	    {"--wrap", "srun --export=A='x y' a", "srun --export=A a"},
-	    {"env", "A=1", "A=1"},
+	    {"srun", {"-J", "a", "--export=A=x y,B=2"}, "--export=A,B"},
+	    {"srun", {"-l", "--exp", "A=x y"}, "A"},
+	    {"salloc", {"srun", "--exp", "A=1"}, "A"},
+	    {"", {"wrapper", "--export", "A=1"}, "A"},
+	    {"srun", {"-l", "--export-file", "a=b"}, "a=b"},
+	    {"sbatch", {"-H", "--wrap", "srun --exp=A='x y' a"}, "srun --exp=A a"},
+	    {"srun", {"-l", "env", "A=1"}, "A=1"},
+	    {"srun", {"train", "--exp", "lr=0.1"}, "lr=0.1"},
+	    {"srun", {"-l", "train", "--exp=lr=0.1"}, "--exp=lr=0.1"},
 	};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-		cr_expect_str_eq(mu_export_mask_word(rows[i].previous, rows[i].word, &arena), rows[i].masked);
+		cr_expect_str_eq(mu_export_mask_words(rows[i].command, 3, rows[i].words, &arena)[2],
+				 rows[i].last);
 }
 
 static bool may_have_values(const ProtobufCMessage *message)
