@@ -123,16 +123,37 @@ static void check_unloaded_plugins(struct check *k)
 						  entry->where, entry->file));
 }
 
+static void note_unknown_word(void *arg, enum mu_conf_finding kind, const char *text)
+{
+	if (kind == MU_CONF_UNPROTECTED)
+		*(bool *)arg = true;
+}
+
+/* WORD is read as in the main file, where it may be another spelling, or stand for several. */
+static bool is_private(struct check *k, const char *word)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *text = mu_arena_printf(&arena, "ClusterName=c\nSlurmctldHost=c\nPrivateData=%s\n", word);
+	bool is_unknown = false;
+	const Mu__Config *parsed =
+	    mu_conf_check(DATABASE_FILE, text, NULL, note_unknown_word, &is_unknown, &arena);
+
+	if (!parsed || is_unknown)
+		return false;
+	char *rest = mu_arena_strdup(&arena, mu_conf_PrivateData(parsed));
+
+	for (const char *kind; (kind = strsep(&rest, ","));)
+		if (!mu_list_has("none", kind) && !mu_list_has(mu_conf_PrivateData(k->config), kind))
+			return false;
+	return true;
+}
+
 static void check_private_data(struct check *k, const char *value)
 {
-	const char *active = mu_conf_PrivateData(k->config);
 	char *rest = mu_arena_strdup(&k->arena, value);
 
 	for (const char *word; (word = strsep(&rest, ","));) {
-		const char *plural = mu_arena_printf(&k->arena, "%ss", word);
-
-		if (*word && !mu_list_has("none", word) && !mu_list_has(active, word) &&
-		    !mu_list_has(active, plural))
+		if (*word && !is_private(k, word))
 			k->report(k->arg, MU_CONF_UNPROTECTED,
 				  mu_arena_printf(&k->arena,
 						  "%s: PrivateData=%.40s: Muster does not use this file; "

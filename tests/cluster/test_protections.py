@@ -12,11 +12,14 @@ REFUSED = [
     ("", {"plugstack.conf": "optional a.so\ninclude b.conf\n", "b.conf": "required b.so\n"}, ["b.conf:1", "b.so", "MusterSpank=yes"]),
     (TMPFS, {"job_container.conf": "BasePath=none\nInitScript=/bin/true\n"}, ["InitScript", "Prolog"]),
     ("PrivateData=jobs", {"slurmdbd.conf": "StoragePass=hunter2\r\nprivatedata = jobs,usage\r\n"}, ["PrivateData=usage", "muster.conf"]),
+    ("PrivateData=jobs", {"slurmdbd.conf": "PrivateData=all\n"}, ["PrivateData=all", "muster.conf"]),
+    ("PrivateData=jobs", {"slurmdbd.conf": "PrivateData=usgae\n"}, ["PrivateData=usgae", "muster.conf"]),
     ("", {"slurmdbd.conf": "Include db.conf\n", "db.conf": "DisableCoordDBD=YES\n"}, ["DisableCoordDBD=YES", "coordinators"])]
 ACCEPTED = [
     ("MCSPlugin=mcs/none\nPrEpPlugins=prep/script\nSlurmdUser=root\nTLSType=tls/none\nJobSubmitPlugins=require_timelimit", {}),
     ("", {"plugstack.conf": "optional a.so\n# required b.so\n", "job_container.conf": "InitScript=/bin/true\n"}),
     (TMPFS, {"job_container.conf": "BasePath=none EntireStepInNS=true\n"}),
+    ("PrivateData=all", {"slurmdbd.conf": "PrivateData=all\n"}),
     ("PrivateData=jobs,users", {"slurmdbd.conf": "PrivateData=Job,users\n#PrivateData=usage\nDisableCoordDBD=no\n"})]
 
 
