@@ -276,7 +276,8 @@ static bool filter_row(struct answer *a, ProtobufCBinaryData *row)
 	const struct filter_rule *rule = a->filter_rule;
 	bool hides = rule->hidden & (a->rights.hidden | ALWAYS);
 	bool masks = rule->has_jobs && mu_export_may_have_values((struct mu_view){row->data, row->len});
-	bool hides_variables = rule->has_jobs && !a->rights.caller.operator&& may_have_plugin_variables(row);
+	bool is_operator = a->rights.caller.operator;
+	bool hides_variables = rule->has_jobs && !is_operator && may_have_plugin_variables(row);
 
 	if (a->filter_code)
 		return false;

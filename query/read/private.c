@@ -1,4 +1,4 @@
-/* query/read/private.c: lists the present or the deleted rows of one kind. filter.c decides who sees them. */
+/* query/read/private.c: what is hidden from a caller, and the deleted rows of one kind. filter.c decides who sees a row. */
 #include "query/read/answer.h"
 #include "query/read/private.h"
 #include "query/store/deleted.h"
@@ -7,11 +7,6 @@
 bool answer_hides(const struct answer *a, unsigned private_bit)
 {
 	return a->rights.hidden & private_bit;
-}
-
-int answer_add_any(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
-{
-	return answer_plain(arg, key, row);
 }
 
 int answer_each_deleted(struct answer *a, uint8_t kind, source_sink sink, void *arg)
@@ -37,14 +32,4 @@ int answer_each_deleted(struct answer *a, uint8_t kind, source_sink sink, void *
 				    view__scan_value(&scan), a->err);
 	}
 	return code ? code : view__scan_end(&scan, "reading deleted records", a->err);
-}
-
-int answer_all_rows(struct answer *a, uint8_t kind)
-{
-	bool keeps_deleted = kind == SCH_ROW_ACCOUNT || kind == SCH_ROW_USER || kind == SCH_ROW_ASSOC ||
-			     kind == SCH_ROW_CATALOG || kind == SCH_ROW_QOS;
-
-	if (a->query->deleted && keeps_deleted)
-		return answer_each_deleted(a, kind, answer_add_any, a);
-	return source_each(&a->source, kind, (struct mu_view){0}, answer_page_key(a), answer_add_any, a, a->err);
 }

@@ -6,10 +6,6 @@
 
 /* What PrivateData hides from people who are no operators. */
 bool answer_hides(const struct answer *a, unsigned private_bit);
-/* Adds the rows of KIND, or the deleted ones if the query asks for those. */
-int answer_all_rows(struct answer *a, uint8_t kind);
-/* A source_sink that adds every row unchanged. ARG is the answer. */
-int answer_add_any(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err);
 /* Walks the deleted rows of KIND after the query's page key, whoever asks. SINK gets each row's key followed by a NUL and
  * the position of the deletion. */
 int answer_each_deleted(struct answer *a, uint8_t kind, source_sink sink, void *arg);

@@ -411,8 +411,19 @@ static int add_config(void *arg, struct mu_view key, struct mu_view row, struct 
 	return answer_plain(a, key, (struct mu_view){mu_arena_dup(a->arena, bytes.data, bytes.len), bytes.len});
 }
 
+static int add_any(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
+{
+	return answer_plain(arg, key, row);
+}
+
+/* Lists the rows of KIND, or the deleted ones if the query asks for those. */
 static int answer_all(struct answer *a, uint8_t kind, source_sink sink)
 {
+	bool keeps_deleted = kind == SCH_ROW_ACCOUNT || kind == SCH_ROW_USER || kind == SCH_ROW_ASSOC ||
+			     kind == SCH_ROW_CATALOG || kind == SCH_ROW_QOS;
+
+	if (a->query->deleted && keeps_deleted)
+		return answer_each_deleted(a, kind, sink, a);
 	return source_each(&a->source, kind, (struct mu_view){0}, answer_page_key(a), sink, a, a->err);
 }
 
@@ -432,23 +443,23 @@ static int answer_what(struct answer *a)
 	case MU__WHAT__WHAT_CONFIG:
 		return answer_all(a, SCH_ROW_CONFIG, add_config);
 	case MU__WHAT__WHAT_CLUSTER:
-		return answer_all(a, SCH_ROW_CLUSTER, answer_add_any);
+		return answer_all(a, SCH_ROW_CLUSTER, add_any);
 	case MU__WHAT__WHAT_ACCT:
 		return answer_acct(a);
 	case MU__WHAT__WHAT_KEYS:
 		if (!a->caller->operator)
 			return mu_fail(a->err, MU_EPERM, "only operators can list node keys");
-		return answer_all(a, SCH_ROW_NODE_KEY, answer_add_any);
+		return answer_all(a, SCH_ROW_NODE_KEY, add_any);
 	case MU__WHAT__WHAT_ACCOUNTS:
-		return answer_all_rows(a, SCH_ROW_ACCOUNT);
+		return answer_all(a, SCH_ROW_ACCOUNT, add_any);
 	case MU__WHAT__WHAT_USERS:
-		return answer_all_rows(a, SCH_ROW_USER);
+		return answer_all(a, SCH_ROW_USER, add_any);
 	case MU__WHAT__WHAT_ASSOCS:
-		return answer_all_rows(a, SCH_ROW_ASSOC);
+		return answer_all(a, SCH_ROW_ASSOC, add_any);
 	case MU__WHAT__WHAT_CATALOG:
-		return answer_all_rows(a, SCH_ROW_CATALOG);
+		return answer_all(a, SCH_ROW_CATALOG, add_any);
 	case MU__WHAT__WHAT_QOS:
-		return answer_all_rows(a, SCH_ROW_QOS);
+		return answer_all(a, SCH_ROW_QOS, add_any);
 	case MU__WHAT__WHAT_MOMENTS:
 		return answer_moments(a);
 	case MU__WHAT__WHAT_ACTS:
@@ -473,7 +484,7 @@ static int answer_what(struct answer *a)
 	case MU__WHAT__WHAT_TRIGGERS:
 		return answer_triggers(a);
 	case MU__WHAT__WHAT_RESERVATIONS:
-		return answer_all_rows(a, SCH_ROW_RESERVATION);
+		return answer_all(a, SCH_ROW_RESERVATION, add_any);
 	case MU__WHAT__WHAT_SHARES:
 	case MU__WHAT__WHAT_PRIORITY:
 		return answer_computed(a);
@@ -592,8 +603,10 @@ static int settle_moment(struct answer *a)
 	if (!a->source.past && !a->source.has_past_rows)
 		return 0;
 	unsigned hidden = query_hidden_in_past(&a->rights);
+	/* A listing is kept together by a position, never by a time. */
+	bool needs_past = a->query->needs_past || (a->query->at && *a->query->at == '=');
 
-	if (a->query->what == MU__WHAT__WHAT_NODES && hidden != a->rights.hidden && !a->query->needs_past) {
+	if (a->query->what == MU__WHAT__WHAT_NODES && hidden != a->rights.hidden && !needs_past) {
 		source_close(&a->source);
 		return source_open_rows(v, NULL, &a->source, a->err);
 	}

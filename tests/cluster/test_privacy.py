@@ -1,10 +1,12 @@
 """PrivateData: every command, run by every role."""
 import re
+import time
 
 import command_table
+import upgrades
 from command_scene import ACCOUNT, USERS, Scene
 from command_table import LEADS, MEMBERS, OWNER, ROOT, ROWS, STAFF, WINDOW, Row
-from harness import check, equal, test
+from harness import USER, check, equal, test, wait_until
 from test_munge import Munge, far
 
 VALUES = "accounts,events,jobs,nodes,partitions,reservations,usage,users"
@@ -93,3 +95,19 @@ def test_privacy_remote_srun(t):
     c = t.cluster(controllers=1, nodes=1, settings={"PrivateData": VALUES, "AuthInfo": "socket=" + munge.socket})
     env = far(c, "login")
     equal(c.run("srun", "echo", "here", user=USERS["other"], env=env).ok().out, "here\n", "output of srun")
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_previous_command_asks_for_private_past(t):
+    """It does not say that it needs the past, and must not get the present instead."""
+    c, new = upgrades.start_previous(t, gpus=0, settings={"PrivateData": "events"})
+    upgrades.upgrade(c, "c1", new)
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=earlier").ok()
+    moment = int(time.time()) + 1
+    wait_until("a later second", 10, lambda: time.time() > moment + 1)
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=present").ok()
+    reasons = ["sinfo", "-h", "-R", "-o", "%E"]
+    past = [*reasons, "--at", time.strftime("%Y-%m-%dT%H:%M:%S", time.localtime(moment))]
+    equal(c.run(*past).ok().out, "earlier\n", "the past, for root")
+    equal(c.run(*reasons, user=USER).ok().out, "present\n", "the present, for a user")
+    equal(c.run(*past, user=USER).out, "", "the past, for a user")
