@@ -101,6 +101,17 @@ def test_role_tries_new_version(t):
 
 
 @test(sizes="ci full", build="plain", prolog=False)
+def test_role_gives_web_server_known_options(t):
+    """One inventory serves the release before an upgrade, and the one after it."""
+    top = pathlib.Path(t.dir)
+    write = {"ansible.builtin.copy": {"content": "{{ muster__web_options }}", "dest": str(top / "options")}}
+    for version, is_given in (("0.7.0-1", False), ("0.8.0", True), ("0.10.0", True), ("", True)):
+        play(top, [write], {"muster__version": version, "muster_web_options": "--behind-tls-proxy -v", "muster_web_listen": ":6820"}).ok()
+        equal((top / "options").read_text().split('"')[1].split(), ["--behind-tls-proxy"] * is_given + ["-v", ":6820"],
+              "the options for version %r" % version)
+
+
+@test(sizes="ci full", build="plain", prolog=False)
 def test_role_keeps_files_private(t):
     top, script = pathlib.Path(t.dir), "#!/bin/sh\n"
     files = {

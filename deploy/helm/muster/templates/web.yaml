@@ -10,7 +10,7 @@
 {{- end }}
 {{- end }}
 {{- end }}
-{{- $probe := list "curl" "-fsS" "-o" "/dev/null" "http://127.0.0.1:6820/" | toJson }}
+{{- $probe := list "curl" "-fsS" "-o" "/dev/null" "--noproxy" "*" "http://127.0.0.1:6820/" | toJson }}
 apiVersion: v1
 kind: Service
 metadata:

@@ -26,8 +26,11 @@ muster__public_lines:
 muster__programs: "{{ muster__node_programs if muster__is_node else muster__login_programs }}"
 
 muster__web_tls: --tls-cert=/run/credentials/muster-web.service/cert --tls-key=/run/credentials/muster-web.service/key
+# Before 0.8.0, muster-web needed no --behind-tls-proxy, and refused it.
+muster__web_own_options: >-
+  {{ muster_web_options | regex_replace(' *--behind-tls-proxy', '') if muster__version is match('0[.][0-7][.]') else muster_web_options }}
 muster__web_options: >-
-  MUSTER_WEB_OPTIONS="{{ muster__web_tls if muster_web_tls_key else '' }} {{ muster_web_options }} {{ muster_web_listen }}"
+  MUSTER_WEB_OPTIONS="{{ muster__web_tls if muster_web_tls_key else '' }} {{ muster__web_own_options }} {{ muster_web_listen }}"
 
 # It holds the files to check, and a stamp for each daemon with the settings that it was started with. Unlike a handler,
 # a stamp outlasts an interrupted run.
