@@ -2,8 +2,8 @@
  *
  * The leader names every unfinished job in a JobHold with after_restore. That sets JobRow.was_restored, and unless the
  * job is held already, JobRow.held_after_restore. A pending job is then held at once, and any other when it is requeued.
- * A release with after_restore acts only on the jobs that have that mark. Any other hold, release or requeue of a job
- * removes its mark. */
+ * A release with after_restore acts only on the jobs that have that mark, and that are pending or whose first node the
+ * leader has heard. Any other hold, release or requeue of a job removes its mark. */
 #ifndef SCHED_RESTORE_HOLD_H
 #define SCHED_RESTORE_HOLD_H
 

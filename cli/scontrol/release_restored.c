@@ -55,13 +55,21 @@ int scontrol_release_restored(struct cli *c)
 {
 	struct mu_err err = {0};
 	uint32_t *ids = NULL;
-	size_t count = 0;
+	size_t count = 0, left = 0;
 
 	if (find_marked(c, &ids, &count, &err))
 		return cli_failed(c, &err);
 	for (size_t done = 0; done < count; done += JOBS_PER_REQUEST)
 		if (release(c, ids + done, MU_MIN(count - done, (size_t)JOBS_PER_REQUEST), &err))
 			return cli_failed(c, &err);
+	if (find_marked(c, &ids, &left, &err))
+		return cli_failed(c, &err);
+	count -= MU_MIN(left, count);
 	fprintf(c->out, "Released %zu restored job%s\n", count, count == 1 ? "" : "s");
+	if (left)
+		fprintf(c->out,
+			"Not released: %zu that may no longer be running, such as job %u; "
+			"repeat this command when their nodes have responded or they are pending\n",
+			left, ids[0]);
 	return 0;
 }

@@ -469,6 +469,14 @@ static void hold_after_restore(struct sch_ev *ev, struct sch_job *j)
 		sch__job_rank(ev, j, 0, true);
 }
 
+/* Whether the leader has heard the first node of J, which therefore still has the run. */
+static bool is_seen_running(const struct sch_state *st, const struct sch_job *j)
+{
+	const struct sch_node *n = sch__lives(j) ? sch__node(st, sch__text(j->run->batch_host)) : NULL;
+
+	return n && !n->row->heard_usec && st->cluster->heard_usec > st->cluster->leader_since_usec;
+}
+
 static void act_hold(struct sch_ev *ev, struct sch_job *j)
 {
 	const Mu__JobHold *h = ev->event->job_hold;
@@ -478,6 +486,8 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 		hold_after_restore(ev, j);
 		return;
 	}
+	if (after_restore && j->state != JOB_PENDING && !is_seen_running(ev->st, j))
+		return;
 	if (had_mark) {
 		j->held_after_restore = false;
 		sch__touch(ev->st, &j->rec);
@@ -486,7 +496,7 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 		return;
 	Mu__JobSpec spec = *sch__spec_open(j->spec, ev->arena);
 	if (!h->release) {
-		sch__job_rank(ev, j, 0, ev->author->operator_ ? h->by_admin : j->held_by_admin);
+		sch__job_rank(ev, j, 0, ev->author->operator_ ? h->by_admin : j->held_by_admin && !had_mark);
 		if (h->lost_access && ev->author->operator_ && j->state == JOB_PENDING)
 			sch__reason(ev->st, j, REASON_PartitionConfig,
 				    "The user is no longer in a group that may use the partition or reservation");
