@@ -622,6 +622,7 @@ static void fill_fields(struct conf *c)
 	SET(return_to_service, (uint32_t)mu_conf_ReturnToService(config));
 	SET(max_batch_requeue, (uint32_t)mu_conf_MaxBatchRequeue(config));
 	SET(job_requeue, mu_conf_JobRequeue(config));
+	SET(requeue_needs_fence, mu_conf_RequeueNeedsFence(config));
 	SET(inactive_limit_sec, (uint32_t)mu_conf_InactiveLimit(config));
 	SET(heartbeat_sec, (uint32_t)mu_conf_MusterHeartbeat(config));
 	SET(batch_start_timeout_sec, (uint32_t)mu_conf_number(config, MU_KEY_BatchStartTimeout));

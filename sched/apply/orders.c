@@ -14,6 +14,7 @@
 #include "sched/job/errand.h"
 #include "sched/apply/fence.h"
 #include "sched/needs/gpus.h"
+#include "sched/node/contact.h"
 #include "sched/node/power_programs.h"
 #include "sched/node/reason.h"
 #include "sched/state/array.h"
@@ -54,9 +55,8 @@ static Mu__NodeAddr *peer(const struct sch_state *st, const struct sch_alloc *a,
 	Mu__NodeAddr *p = mu_arena_alloc(arena, sizeof(*p));
 	mu__node_addr__init(p);
 	p->node = a->name->text;
-	p->addr = n && n->row->addr ? n->row->addr : n && n->row->conf ? n->row->conf->addr : NULL;
 	if (n)
-		SCH_SET(p, port, n->row->port ? n->row->port : n->row->conf ? n->row->conf->port : 0);
+		*p = sch__node_contact(n->row);
 	return p;
 }
 

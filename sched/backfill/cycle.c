@@ -224,7 +224,7 @@ uint32_t sch__cycle_obstacle(const struct sch_cycle *c, const struct sch_job *jo
 
 	if (sch__owner_is_removed(st, job))
 		return REASON_UserRemoved;
-	if (sch__waits_for_fence(job))
+	if (sch__waits_for_last_run(st, job))
 		return REASON_Cleaning;
 	uint32_t reason = sch__part_reason(st, job, part);
 

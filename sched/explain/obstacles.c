@@ -203,13 +203,13 @@ static void add_cleanup(struct sch_obstacles *o)
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	const struct sch_run *run = o->job->run;
 
-	if (!sch__waits_for_fence(o->job))
+	if (!sch__waits_for_last_run(o->st, o->job))
 		return;
 	for (uint32_t i = 0; i < run->alloc_count + run->left_count; i++) {
 		const struct sch_alloc *a =
 		    i < run->alloc_count ? &run->alloc[i] : &run->left[i - run->alloc_count];
 
-		if (sch__waits_for_node(o->job, a))
+		if (sch__waits_for_node(o->st, o->job, a))
 			mu_bits_set(&nodes, a->node->rank);
 	}
 	sch__obstacle_add(o, OBSTACLE(CLEANUP), REASON_Cleaning, false)->node_list =

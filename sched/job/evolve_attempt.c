@@ -542,7 +542,7 @@ static void store_granted(const struct sch_state *st, struct sch_job *j, const s
 /* The nodes may be silent when the job is made requeueable later, so what they were told at the start is stored. */
 static void note_never_frozen(struct sch_ev *ev, struct sch_job *j)
 {
-	if (!j->run->alloc[0].node->row->freezes_runs || sch__job_requeues(ev->st, j))
+	if (!sch__since(ev->st, SCH_LEVEL_FROZEN_RUNS) || sch__job_requeues(ev->st, j))
 		return;
 	j->run->never_frozen = !sch__spec_open(j->spec, ev->arena)->cron;
 }

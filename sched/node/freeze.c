@@ -1,10 +1,13 @@
 /* sched/node/freeze.c: see freeze.h. */
 #include "sched/node/freeze.h"
 
+#include <string.h>
+
 #include "proto/base/min_max.h"
 #include "proto/config/conf_fields.h"
 #include "proto/value/freeze_rule.h"
 #include "proto/value/power.h"
+#include "sched/node/contact.h"
 #include "sched/node/timeouts.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -175,8 +178,8 @@ static uint32_t count_vouchers(const struct sch_state *st, const struct mu_freez
 	for (uint32_t i = 0; i < st->node_count; i++) {
 		const Mu__NodeRow *row = st->node[i]->row;
 		struct mu_freeze_node other = facts_of(row);
-		bool has_been_off = row->flags & NODE_FLAG_POWERED_DOWN &&
-				    !(row->flags & NODE_FLAG_POWERING_UP) &&
+		bool may_be_on = row->flags & NODE_FLAG_POWERING_UP || st->node[i]->hold_count;
+		bool has_been_off = row->flags & NODE_FLAG_POWERED_DOWN && !may_be_on &&
 				    st->cluster->now_usec - row->power_usec >= at->timeout_usec;
 
 		count += row->freezes_runs && !has_been_off && mu_freeze_may_have_vouched(at, node, &other);
@@ -224,16 +227,27 @@ void sch__freeze_review(struct sch_ev *ev)
 	}
 }
 
-static Mu__NodeAddr *address_of(const Mu__NodeRow *row, struct mu_arena *arena)
+static Mu__NodeAddr *copy_contact(const Mu__NodeRow *row, struct mu_arena *arena)
 {
-	Mu__NodeAddr *address = mu_arena_alloc(arena, sizeof *address);
-	const char *addr = !row->addr && row->conf ? row->conf->addr : row->addr;
+	Mu__NodeAddr contact = sch__node_contact(row);
 
-	mu__node_addr__init(address);
-	address->node = mu_arena_strdup(arena, row->name);
-	address->addr = mu_arena_strdup(arena, addr ? addr : row->name);
-	SCH_SET(address, port, !row->port && row->conf ? row->conf->port : row->port);
-	return address;
+	contact.node = mu_arena_strdup(arena, contact.node);
+	contact.addr = contact.addr ? mu_arena_strdup(arena, contact.addr) : contact.node;
+	return mu_arena_dup(arena, &contact, sizeof contact);
+}
+
+static char *list_controllers(const Mu__Config *config, struct mu_arena *arena)
+{
+	char *list = NULL;
+
+	for (size_t i = 0; i < config->n_controller; i++) {
+		const Mu__ControllerConf *c = config->controller[i];
+		const char *host = c->addr && *c->addr ? c->addr : c->name;
+		char *one = mu_arena_printf(arena, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, c->port);
+
+		list = list ? mu_arena_printf(arena, "%s,%s", list, one) : one;
+	}
+	return list;
 }
 
 Mu__Witnesses *sch_witnesses(const struct sch_state *st, struct mu_arena *arena)
@@ -243,6 +257,7 @@ Mu__Witnesses *sch_witnesses(const struct sch_state *st, struct mu_arena *arena)
 
 	mu__witnesses__init(list);
 	list->node = mu_arena_alloc(arena, MU_WITNESSES_MAX * sizeof list->node[0]);
+	list->controllers = list_controllers(sch__conf(st), arena);
 	SCH_SET(list, is_sample, members > MU_WITNESSES_MAX);
 	for (uint32_t i = 0; i < st->node_count && list->n_node < MU_WITNESSES_MAX; i++) {
 		const Mu__NodeRow *row = st->node[i]->row;
@@ -250,7 +265,7 @@ Mu__Witnesses *sch_witnesses(const struct sch_state *st, struct mu_arena *arena)
 		if (!is_member(st, row))
 			continue;
 		if (member == mu_freeze_witness(members, (uint32_t)list->n_node))
-			list->node[list->n_node++] = address_of(row, arena);
+			list->node[list->n_node++] = copy_contact(row, arena);
 		member++;
 	}
 	return list;

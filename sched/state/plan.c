@@ -415,14 +415,16 @@ uint32_t sch__part_reason(const struct sch_state *st, const struct sch_job *j, c
 	return REASON_None;
 }
 
-bool sch__waits_for_node(const struct sch_job *j, const struct sch_alloc *a)
+bool sch__waits_for_node(const struct sch_state *st, const struct sch_job *j, const struct sch_alloc *a)
 {
 	if (a->released || !a->node)
 		return false;
+	if (sch__conf(st)->requeue_needs_fence)
+		return true;
 	const Mu__NodeRow *row = a->node->row;
 	bool is_real = row->confirms_runs; /* Simulated nodes do not say that. */
 
-	if (!is_real || row->flags & (NODE_FLAG_POWERED_DOWN | NODE_FLAG_POWERING_UP))
+	if (!is_real)
 		return false;
 	bool has_successor = a->attempt != j->attempt;
 
@@ -431,15 +433,15 @@ bool sch__waits_for_node(const struct sch_job *j, const struct sch_alloc *a)
 	return !row->frozen || j->run->never_frozen;
 }
 
-bool sch__waits_for_fence(const struct sch_job *j)
+bool sch__waits_for_last_run(const struct sch_state *st, const struct sch_job *j)
 {
 	const struct sch_run *run = j->run;
 
 	for (uint32_t i = 0; run && i < run->alloc_count; i++)
-		if (sch__waits_for_node(j, &run->alloc[i]))
+		if (sch__waits_for_node(st, j, &run->alloc[i]))
 			return true;
 	for (uint32_t i = 0; run && i < run->left_count; i++)
-		if (sch__waits_for_node(j, &run->left[i]))
+		if (sch__waits_for_node(st, j, &run->left[i]))
 			return true;
 	return false;
 }

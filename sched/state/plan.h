@@ -58,9 +58,9 @@ bool sch__job_limit_may(const struct sch_job *j, const struct sch_part *p, int64
 int64_t sch__shortest_limit_sec(const struct sch_job *j, const struct sch_part *p);
 /* What of P's limits keeps J waiting; whether it waits for what is left of its last run. */
 uint32_t sch__part_reason(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p);
-bool sch__waits_for_fence(const struct sch_job *j);
+bool sch__waits_for_last_run(const struct sch_state *st, const struct sch_job *j);
 /* Whether it waits for A, a part of an earlier run, because that may still be writing (sched/node/freeze.h). */
-bool sch__waits_for_node(const struct sch_job *j, const struct sch_alloc *a);
+bool sch__waits_for_node(const struct sch_state *st, const struct sch_job *j, const struct sch_alloc *a);
 enum { SCH_CAUSE_NOT_RECEIVED = 30 }; /* such a run has not begun; sched/fault/run_end.c checks the number */
 
 #endif

@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import signal
 import socket
 import struct
@@ -108,6 +109,22 @@ def test_cut_node_and_dead_agent_without_cgroups(t):
     lose_nodes(t, without_cgroups=True)
 
 
+@test(sizes="ci full", prolog=False)
+def test_later_component_is_frozen(t):
+    c = cluster(t, nodes=3)
+    c.run("scontrol", "update", "nodename=n3", "state=drain", "reason=placement").ok()
+    job = c.sbatch("-w", "n1", "--mem=16", "-o", "/dev/null", ":", "--mem=16", "-x", "n1",
+                   "--wrap", "exec srun --het-group=1 %s het" % c.writer)
+    c.wait_text("het.data", "0 n2")
+    c.run("scontrol", "update", "nodename=n3", "state=undrain").ok()
+    with killed(c, "n2"):
+        wait_until("the second run", 60, lambda: c.read("het.data").count("1 n3") >= 10)
+        check(is_frozen(c, "n2"), "n2 has frozen nothing")
+        runs = c.read("het.data").split()[::2]
+        equal(runs, sorted(runs), "the order of the writes")
+    c.run("scancel", job).ok()
+
+
 def outlast(c, writers):
     end = time.monotonic() + 3 * TIMEOUT_SEC
     while time.monotonic() < end:
@@ -138,6 +155,39 @@ def test_outages(t):
 @test(sizes="ci full", prolog=False, seconds=240)
 def test_outages_of_single_node_cluster(t):
     outages(t, controllers=1, nodes=1)
+
+
+def give_own_file(c, nodes, pattern, replacement):
+    """Restarts the agents of NODES with a muster.conf that differs from the cluster's."""
+    text, count = re.subn(pattern, replacement, pathlib.Path(c.dir, "muster.conf").read_text())
+    check(count, "muster.conf has no %s", pattern)
+    path = os.path.join(c.dir, "nodes.conf")
+    local.write(path, text)
+    with killed(c, *nodes):
+        for node in nodes:
+            c.c["nodes"][node]["words"] = ["-f", path]
+    c.wait_registered()
+
+
+@test(sizes="ci full", prolog=False)
+def test_node_file_lacks_controllers(t):
+    """All controllers in the node's file refuse connections, but the others have a leader."""
+    c = cluster(t, controllers=3, nodes=3)
+    give_own_file(c, ["n1"], r"SlurmctldHost=c[23].*\n", "")
+    writer = Writer(c, "n1")
+    with killed(c, "c1"):
+        writer.wait_for_lines(run=1)
+    finish(c, {writer: [0, 1]})
+
+
+@test(sizes="ci full", prolog=False, seconds=180)
+def test_node_files_have_longer_timeout(t):
+    c = cluster(t, netns=True, nodes=2)
+    give_own_file(c, list(c.c["nodes"]), r"SlurmdTimeout=\d+", "SlurmdTimeout=900")
+    writer = Writer(c, "n1")
+    with inject.isolated(c, "c1"):
+        outlast(c, [writer])
+    finish(c, {writer: [0]})
 
 
 @test(sizes="full", prolog=False)

@@ -120,16 +120,25 @@ static void note_lost_contact(void)
 		keeper.owed_usec = exe_boot_usec();
 }
 
-static void follow_order(const Mu__WatchdogOrder *order)
+/* After a move of the controllers, either the cluster's list of them or the node's can be out of date. */
+static void store_witnesses(const struct agent *a, Mu__Witnesses list)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+
+	list.controllers =
+	    mu_arena_printf(&arena, "%s,%s", list.controllers ? list.controllers : "", a->controllers);
+	lease_write_witnesses(keeper.file.lease, &list);
+	keeper.witnesses_hash = list.hash;
+}
+
+static void follow_order(const struct agent *a, const Mu__WatchdogOrder *order)
 {
 	struct lease *lease = keeper.file.lease;
 	int64_t timeout_usec = order->timeout_sec * USEC, age_usec = exe_boot_usec() - keeper.asked_usec;
 	bool is_fresh = !timeout_usec || mu_freeze_lease(timeout_usec, age_usec) != MU_LEASE_EXPIRED;
 
-	if (order->witnesses) {
-		lease_write_witnesses(lease, order->witnesses);
-		keeper.witnesses_hash = order->witnesses->hash;
-	}
+	if (order->witnesses)
+		store_witnesses(a, *order->witnesses);
 	if (order->renews_lease) {
 		note_lost_contact();
 		lease->contact_usec = keeper.asked_usec;
@@ -153,7 +162,7 @@ void keeper_polled(struct agent *a, const Mu__Reply *reply)
 
 	note_freeze();
 	if (is_current)
-		follow_order(reply->watchdog ? reply->watchdog : &none);
+		follow_order(a, reply->watchdog ? reply->watchdog : &none);
 	if (keeper.owed_usec)
 		a->register_wanted = a->register_ordered = true;
 }
@@ -162,7 +171,8 @@ void keeper_answer_contact(const struct agent *a, struct agent_client *c, struct
 {
 	bool is_meant = node.len == strlen(a->node) && memcmp(node.data, a->node, node.len) == 0;
 	const struct lease *lease = keeper.file.lease;
-	int64_t timeout_usec = mu_config_slurmd_timeout_sec(a->live) * USEC;
+	uint32_t told_sec = lease ? lease->timeout_sec : 0;
+	int64_t timeout_usec = (told_sec ? told_sec : mu_config_slurmd_timeout_sec(a->live)) * USEC;
 
 	if (!is_meant || !lease || !timeout_usec ||
 	    !mu_freeze_has_lost_contact(timeout_usec, exe_boot_usec() - lease->contact_usec)) {
@@ -214,7 +224,6 @@ static void start_watchdog(struct agent *a)
 	words[WATCHDOG_LEASE_FILE] = keeper.path;
 	words[WATCHDOG_SPOOL] = a->spool;
 	words[WATCHDOG_NODE] = a->node;
-	words[WATCHDOG_CONTROLLERS] = a->controllers;
 	struct spawn s = {.argv = argv,
 			  .program = "/proc/self/exe",
 			  .fd = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},

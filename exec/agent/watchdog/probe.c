@@ -45,7 +45,7 @@ static struct mu_map addresses;
 
 static void list_peers(const struct probe_targets *targets, struct round *r, struct mu_arena *arena)
 {
-	char *rest = mu_arena_strdup(arena, targets->controllers);
+	char *rest = mu_arena_strdup(arena, targets->witnesses->controllers);
 
 	for (char *host; r->peers < CONTROLLERS_MAX && (host = strsep(&rest, ","));) {
 		char *colon = strrchr(host, ':');
@@ -75,7 +75,7 @@ static const char *key_of(const struct peer *peer, struct mu_arena *arena)
 	return mu_arena_printf(arena, "%s:%s", peer->host, peer->port);
 }
 
-void probe_look_up(const struct probe_targets *targets)
+bool probe_look_up(const struct probe_targets *targets, enum probe_names names)
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -83,6 +83,7 @@ void probe_look_up(const struct probe_targets *targets)
 	struct mu_map found = {0};
 	const uint8_t *key = NULL;
 	size_t len = 0;
+	bool knows_all = true;
 
 	list_peers(targets, r, &arena);
 	for (size_t i = 0; i < r->peers; i++) {
@@ -91,15 +92,20 @@ void probe_look_up(const struct probe_targets *targets)
 
 		if (mu_map_get_str(&found, name))
 			continue;
-		if (getaddrinfo(r->peer[i].host, r->peer[i].port, &hints, &list))
+		bool is_kept = names == PROBE_MISSING_NAMES && mu_map_get_str(&addresses, name);
+
+		if (is_kept || getaddrinfo(r->peer[i].host, r->peer[i].port, &hints, &list))
 			list = mu_map_del_str(&addresses, name);
 		if (list)
 			mu_map_put_str(&found, name, list);
+		else
+			knows_all = false;
 	}
 	for (struct addrinfo *old; (old = mu_map_seek(&addresses, key, len, key != NULL, &key, &len));)
 		freeaddrinfo(old);
 	mu_map_clear(&addresses);
 	addresses = found;
+	return knows_all;
 }
 
 /* A firewall that rejects a connection causes the same error as a closed port, but by an ICMP message. Linux 5.8 and later

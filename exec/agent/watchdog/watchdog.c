@@ -40,7 +40,7 @@ bool watchdog_guards(const Mu__AttemptRecord *record)
 {
 	const Mu__AttemptOrder *order = record->order;
 
-	return order && order->spec && order->spec->batch && !order->never_frozen &&
+	return order && order->spec && (order->spec->batch || order->het_offset) && !order->never_frozen &&
 	       record->phase <= RUN_PHASE(STOPPING);
 }
 
@@ -76,12 +76,15 @@ static void ask_once(const struct watchdog *w, const struct probe_targets *targe
 static void *gather_evidence(void *arg)
 {
 	const struct watchdog *w = arg;
-	int64_t next_look_up_usec = 0;
-	uint64_t known_hash = 0;
+	int64_t next_look_up_usec = 0, next_retry_usec = 0;
+	uint32_t known_writes = 0;
+	bool knows_all = true;
 
 	for (;; sleep_one_tick(w)) {
 		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-		struct probe_targets targets = {w->words[WATCHDOG_NODE], w->words[WATCHDOG_CONTROLLERS],
+		uint32_t writes = w->file.lease->writes;
+		int64_t timeout_usec = w->file.lease->timeout_sec * USEC;
+		struct probe_targets targets = {w->words[WATCHDOG_NODE],
 						lease_read_witnesses(w->file.lease, &arena)};
 		bool needs_evidence = judge(w, w->file.lease->since_usec) == MU_LEASE_NEEDS_EVIDENCE;
 
@@ -91,10 +94,13 @@ static void *gather_evidence(void *arg)
 		bool may_wait =
 		    targets.witnesses->is_sample && !needs_evidence && exe_boot_usec() < next_look_up_usec;
 
-		if (targets.witnesses->hash != known_hash && !may_wait) {
-			probe_look_up(&targets);
-			known_hash = targets.witnesses->hash;
-			next_look_up_usec = exe_boot_usec() + w->file.lease->timeout_sec * USEC;
+		if (writes != known_writes && !may_wait) {
+			knows_all = probe_look_up(&targets, PROBE_ALL_NAMES);
+			known_writes = writes;
+			next_look_up_usec = exe_boot_usec() + timeout_usec;
+		} else if (!knows_all && exe_boot_usec() >= next_retry_usec) {
+			knows_all = probe_look_up(&targets, PROBE_MISSING_NAMES);
+			next_retry_usec = exe_boot_usec() + mu_freeze_round_usec(timeout_usec);
 		}
 		if (needs_evidence)
 			ask_once(w, &targets);

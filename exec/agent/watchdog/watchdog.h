@@ -13,7 +13,7 @@
 #define WATCHDOG_OPTION "watchdog"
 
 /* The arguments after that option. */
-enum { WATCHDOG_LEASE_FILE, WATCHDOG_SPOOL, WATCHDOG_NODE, WATCHDOG_CONTROLLERS, WATCHDOG_WORDS };
+enum { WATCHDOG_LEASE_FILE, WATCHDOG_SPOOL, WATCHDOG_NODE, WATCHDOG_WORDS };
 
 /* Whether the run could get a successor while it still has processes here. */
 bool watchdog_guards(const Mu__AttemptRecord *record);

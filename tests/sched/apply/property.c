@@ -171,6 +171,7 @@ static Mu__Config *random_config(struct world *w)
 	SET(c, slurmd_timeout_sec, chance(w, 20) ? 0 : 100 + below(w, 300));
 	SET(c, kill_wait_sec, 30);
 	SET(c, return_to_service, below(w, 3));
+	SET(c, requeue_needs_fence, chance(w, 20));
 	SET(c, job_requeue, chance(w, 80));
 	SET(c, max_job_count, 60);
 	if (w->wraps) {
@@ -568,6 +569,8 @@ static void registered(struct world *w, Mu__Event *e)
 	n->gres = row ? row->gres : NULL;
 	if (chance(w, 60))
 		tell_devices(w, n);
+	SET(n, confirms_runs, chance(w, 50));
+	SET(n, freezes_runs, n->confirms_runs && chance(w, 80));
 	n->has_boot_id = 1;
 	n->boot_id.data = (uint8_t *)(chance(w, 85) ? "boot 1" : "boot 2");
 	n->boot_id.len = 6;
