@@ -58,7 +58,7 @@ def newest_segment(bed, name):
 
 
 def release_restored(bed):
-    bed.insist("scontrol", "release", "restored")
+    bed.expect("the release of all restored jobs", lambda: "Not released" not in bed.insist("scontrol", "release", "restored"))
 
 
 def flip_log_bit(bed, fault):
