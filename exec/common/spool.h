@@ -14,8 +14,9 @@
 
 enum { EXE_SPOOL_FILE_MAX = 64 << 20 };
 
-/* In SlurmdSpoolDir. The agent locks the first. The second exists while the watchdog has frozen the runs. */
+/* In SlurmdSpoolDir. The agent locks it. */
 #define EXE_SPOOL_AGENT_LOCK "agent.lock"
+/* In a run's directory, from the watchdog's freeze until the agent lets the run go on. */
 #define EXE_SPOOL_FROZEN "frozen"
 
 /* Writes DATA to NAME in the directory DIR beside and renames it into place; SYNC waits until file and

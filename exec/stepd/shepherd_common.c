@@ -31,6 +31,12 @@ void shep_say(struct shep_step *s, const char *format, ...)
 	shep_say_line(s, line);
 }
 
+/* A frozen run may have a successor, which writes to the same files. */
+static bool is_frozen(const struct shep_step *s)
+{
+	return faccessat(s->dir, EXE_SPOOL_FROZEN, F_OK, 0) == 0;
+}
+
 void shep_say_line(struct shep_step *s, const char *line)
 {
 	uint16_t task = s->task_count ? (uint16_t)s->task[0].number : 0; /* whose label the line gets */
@@ -38,7 +44,7 @@ void shep_say_line(struct shep_step *s, const char *line)
 	if (s->srun.fd >= 0)
 		stream_put(&s->srun.out, STREAM_TEXT, task, line, strlen(line));
 	shep_watch_put(s, STREAM_TEXT, task, line, strlen(line), false);
-	if (s->say_fd >= 0)
+	if (s->say_fd >= 0 && !is_frozen(s))
 		dprintf(s->say_fd, "%s\n", line);
 }
 
@@ -161,7 +167,7 @@ static void terminate(struct shep_step *s)
 	notify_ending(s, cause);
 	say_end(s, cause);
 	/* Without cgroups, this would undo the watchdog's freeze. */
-	if (faccessat(s->dir, "../" EXE_SPOOL_FROZEN, F_OK, 0)) {
+	if (!is_frozen(s)) {
 		exe_cgroup_freeze(&s->host, s->order->cgroup, false, NULL);
 		exe_cgroup_signal(&s->host, s->order->cgroup, SIGCONT);
 	}

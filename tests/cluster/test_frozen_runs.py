@@ -46,7 +46,7 @@ class Writer:
         drain = ["scontrol", "update", "nodename=" + ",".join(others), "reason=placement"]
         if others:
             c.run(*drain, "state=drain").ok()
-        self.id = c.sbatch("-N", len(nodes), "--mem=16", "-o", "/dev/null", *options, "--wrap", "exec " + command)
+        self.id = c.sbatch("-N", len(nodes), "--mem=16", "-o", self.name + ".out", *options, "--wrap", "exec " + command)
         wait_until("the first lines of " + self.name, 60, lambda: {node for _, node in self.lines()} == set(nodes))
         if others:
             c.run(*drain[:-1], "state=undrain").ok()
@@ -74,7 +74,7 @@ def finish(c, runs):
 
 
 def is_frozen(c, node):
-    return os.path.exists(os.path.join(c.dir, "spool", node, "frozen"))
+    return any(pathlib.Path(c.dir, "spool", node).glob("job_*/frozen"))
 
 
 @contextlib.contextmanager
@@ -96,6 +96,8 @@ def lose_nodes(t, without_cgroups):
         final.wait_for_lines(run=0)  # It gets no successor, so it is not frozen.
     equal(c.wait_ended(final.id)[final.id][0], "NODE_FAIL", "the job that cannot be requeued")
     wait_until("the old runs to be gone", 60, lambda: not is_frozen(c, "n1") and not is_frozen(c, "n2"))
+    equal(c.read(cut.name + ".out"), "", "what the frozen run has added to its successor's output")
+    check("CANCELLED" in c.read(final.name + ".out"), "the job that was not frozen is not told why it ended")
     finish(c, {cut: [0, 1], orphan: [0, 1], wide: [0, 1], healthy: [0]})
 
 

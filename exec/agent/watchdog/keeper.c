@@ -50,8 +50,6 @@ void keeper_open(const struct agent *a)
 	(void)lease_file_lock(&keeper.file, LEASE_LOCK_AGENT);
 	if (MAX(lease->since_usec, lease->contact_usec) > exe_boot_usec()) /* It is of an earlier boot. */
 		lease->since_usec = lease->contact_usec = 0;
-	if (!lease->needs_thaw)
-		(void)unlinkat(a->spool_dir, EXE_SPOOL_FROZEN, 0);
 }
 
 void keeper_close(const struct agent *a)
@@ -188,12 +186,15 @@ void keeper_answer_contact(const struct agent *a, struct agent_client *c, struct
 
 static void thaw_run(struct agent *a, struct agent_attempt *t)
 {
+	char marker[sizeof t->name + sizeof EXE_SPOOL_FROZEN];
 	struct mu_err err = {0};
 
 	if (t->record->ending || t->discarded || t->order->phase == MU__PHASE__PHASE_END) {
 		(void)exe_cgroup_kill_once(&a->host, t->cgroup);
 		return;
 	}
+	(void)snprintf(marker, sizeof marker, "%s/" EXE_SPOOL_FROZEN, t->name);
+	(void)unlinkat(a->spool_dir, marker, 0);
 	if (t->record->suspended)
 		return;
 	if (exe_cgroup_freeze(&a->host, t->cgroup, false, &err))
@@ -209,7 +210,6 @@ static void thaw_runs(struct agent *a)
 	if (!lease->needs_thaw || lease->since_usec == LEASE_FROZEN ||
 	    lease_file_is_locked(&keeper.file, LEASE_LOCK_FREEZING, NULL))
 		return;
-	(void)unlinkat(a->spool_dir, EXE_SPOOL_FROZEN, 0);
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
 		if (watchdog_guards(t->record))
 			thaw_run(a, t);

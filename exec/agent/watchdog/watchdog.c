@@ -110,7 +110,7 @@ static void *gather_evidence(void *arg)
 
 /* ---- runs ---- */
 
-typedef unsigned (*run_visit)(const struct exe_cgroup_host *host, const Mu__AttemptRecord *record);
+typedef unsigned (*run_visit)(int dir, const struct exe_cgroup_host *host, const Mu__AttemptRecord *record);
 
 /* Returns the sum of VISIT over the guarded runs. */
 static unsigned visit_runs(const struct watchdog *w, run_visit visit)
@@ -130,25 +130,27 @@ static unsigned visit_runs(const struct watchdog *w, run_visit visit)
 
 		if (record && record->cgroup && watchdog_guards(record) &&
 		    exe_cgroup_probe_for(record->cgroup, &host, NULL) == 0)
-			sum += visit(&host, record);
+			sum += visit(dir, &host, record);
 	}
 	if (spool)
 		closedir(spool);
 	return sum;
 }
 
-static unsigned count_processes(const struct exe_cgroup_host *host, const Mu__AttemptRecord *record)
+static unsigned count_processes(int dir, const struct exe_cgroup_host *host, const Mu__AttemptRecord *record)
 {
+	(void)dir;
 	return exe_cgroup_each(host, record->cgroup, NULL, NULL);
 }
 
 /* A run that is being ended will never go on, and under cgroup v1 it could not die while it is frozen. */
-static unsigned stop_run(const struct exe_cgroup_host *host, const Mu__AttemptRecord *record)
+static unsigned stop_run(int dir, const struct exe_cgroup_host *host, const Mu__AttemptRecord *record)
 {
 	if (record->ending)
 		(void)exe_cgroup_kill_once(host, record->cgroup);
 	else
 		(void)exe_cgroup_freeze(host, record->cgroup, true, NULL);
+	(void)mknodat(dir, EXE_SPOOL_FROZEN, S_IFREG | 0644, 0);
 	return 0;
 }
 
@@ -156,13 +158,10 @@ static unsigned stop_run(const struct exe_cgroup_host *host, const Mu__AttemptRe
  * has replaced LEASE_FROZEN and then found the lock free. */
 static void freeze_runs(const struct watchdog *w)
 {
-	MU_CLEANUP(fds_close) int spool = open(w->words[WATCHDOG_SPOOL], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
 	(void)lease_file_lock(&w->file, LEASE_LOCK_FREEZING);
 	if (w->file.lease->since_usec == LEASE_FROZEN) {
 		w->file.lease->needs_thaw = true;
 		(void)visit_runs(w, stop_run);
-		(void)mknodat(spool, EXE_SPOOL_FROZEN, S_IFREG | 0644, 0);
 	}
 	lease_file_unlock(&w->file, LEASE_LOCK_FREEZING);
 }
