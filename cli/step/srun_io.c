@@ -399,9 +399,7 @@ static int exit_code(struct io *io)
 	bool launch_failed = io->cause == END_LAUNCH_FAILED && io->srun->signal; /* Not 128 + that signal. */
 	if (launch_failed || io->has_failed_node || (oom && !io->srun->joins))
 		return 1;
-	bool fails_for_output = io->output_lost && io->srun->joins;
-
-	return highest ? highest : fails_for_output || io->cause == END_OOM;
+	return highest ? highest : io->output_lost || io->cause == END_OOM;
 }
 
 /* ---- signals ---- */

@@ -31,7 +31,7 @@ def test_srun_files(t):
 
 @test()
 def test_srun_full_disk(t):
-    """Output is lost only while the disk is full. srun says so, and the job has the result of its tasks."""
+    """Output is lost only while the disk is full. srun says so, and the job fails."""
     c = t.cluster(controllers=1, nodes=1)
     small = os.path.join(c.home, "small")
     os.mkdir(small)
@@ -39,8 +39,8 @@ def test_srun_full_disk(t):
     t.before_down.append(lambda: subprocess.run(["umount", "--lazy", small], check=True))
     sh(c, "cat /dev/zero >small/filler").refused("No space left")
     task = "echo lost; until grep -q space errors; do sleep 0.1; done; rm small/filler; echo kept"
-    equal(said(c, "srun -o small/out sh -c '%s' 2>errors; cat small/out" % task), ["kept"], "the output")
-    equal(c.wait_ended(1)[1][:2], ("COMPLETED", "0:0"), "the job")
+    equal(said(c, "srun -o small/out sh -c '%s' 2>errors || cat small/out" % task), ["kept"], "the output")
+    equal(c.wait_ended(1)[1][:2], ("FAILED", "1:0"), "the job")
 
 
 @test(sizes="ci full")
