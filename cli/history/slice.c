@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
@@ -121,12 +122,22 @@ static int export_page(struct cli *c, struct slice *s, uint64_t to, FILE *f, boo
 	return ferror(f) ? mu_fail(err, MU_EIO, "Cannot write the log export") : 0;
 }
 
+/* For the log's events, which hold scripts and environments. Returns NULL, with errno, if PATH exists or cannot be made. */
+static FILE *create_private(const char *path)
+{
+	mode_t mask = umask(077);
+	FILE *f = fopen(path, "wxe");
+
+	umask(mask);
+	return f;
+}
+
 int slice_export(struct cli *c, const char *path, uint64_t from, uint64_t to)
 {
 	struct slice s = {.first = from ? from : 1, .last = from ? from - 1 : 0, .all = !from};
 	uint8_t head[HEAD] = {0};
 	struct mu_err err = {0};
-	FILE *f = fopen(path, "wxe");
+	FILE *f = create_private(path);
 	bool more = true;
 
 	if (!f) {
@@ -285,7 +296,7 @@ int receipt_write(struct cli *c, const char *path, uint32_t job, uint64_t pos, P
 	if (cli_ask_done(c, &request, &reply, &err))
 		return cli_failed(c, &err);
 	const Mu__ReceiptReply *r = reply->answer_case == MU__REPLY__ANSWER_RECEIPT ? reply->receipt : NULL;
-	FILE *f = r ? fopen(path, "wxe") : NULL;
+	FILE *f = r ? create_private(path) : NULL;
 	if (!f) {
 		cli_error(c, r ? "Cannot create %s: %m" : "The controller's reply has no receipt", path);
 		return 1;

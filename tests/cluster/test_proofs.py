@@ -25,6 +25,7 @@ def test_proofs(t):
     c.run("cp", c.run("sh", "-c", "ls %s/keys/cluster.pub %s/*/cluster.pub 2>/dev/null | head -1" % (c.dir, c.dir)).ok().out.strip(), key).ok()
     slice_ = os.path.join(c.home, "slice")
     c.run("muster", "log", "export", slice_, "2-").ok()
+    equal(os.stat(slice_).st_mode & 0o777, 0o600, "the mode of an export, which holds scripts and environments")
     some = os.path.join(c.home, "some")
     # By times: everything is younger than an hour, and nothing is of tomorrow or of last year.
     for words, wrong in ((["--from", "now-1hour", "--to", "@6"], None), (["--from", "tomorrow"], "no entries in the requested range"), (["--to", "2001-01-01"], "is earlier than"),
