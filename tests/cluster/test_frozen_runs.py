@@ -32,6 +32,9 @@ def cluster(t, without_cgroups=False, **options):
         c.wait_registered()
         check("step_" not in c.run("srun", "--mem=16", "cat", "/proc/self/cgroup").ok().out, "a step has a cgroup")
     c.wait_idle()
+    # A node that is lost sooner may know no witness but itself, so its jobs would wait for a fence.
+    wait_until("the nodes to know each other", 60,
+               lambda: c.run("muster", "events").ok().out.rpartition("node_registered")[2].count("nodes_heard") >= 4)
     c.writer = c.script(WRITER)
     return c
 
