@@ -135,7 +135,7 @@ def revoked_membership(c):
     for job in held:
         equal(c.release(job), ["denied", *current], "the output of a job that was held")
     c.head.run("scontrol requeuehold %d" % finished).ok()
-    equal(c.release(finished), ["denied"], "the output of a requeued job")
+    equal(c.release(finished), ["data", "denied"], "the output of both runs of a requeued job")
     c.run(LEAVER, "srun -p secret true").refused("group not permitted")
 
 
