@@ -77,6 +77,31 @@ static bool same_gres_lines(const Mu__NodeConf *a, const Mu__NodeConf *b)
 	return same;
 }
 
+/* The device file with that INDEX among those of the resource NAME, or NULL. */
+static const char *file_of(const Mu__NodeConf *c, const char *name, size_t index)
+{
+	for (size_t i = 0; i < c->n_gres; i++) {
+		if (!sch__same(c->gres[i]->name, name))
+			continue;
+		if (index < c->gres[i]->n_file)
+			return c->gres[i]->file[index];
+		index -= c->gres[i]->n_file;
+	}
+	return NULL;
+}
+
+/* Whether B has each device file of A, under the same index. */
+static bool keeps_files(const Mu__NodeConf *a, const Mu__NodeConf *b)
+{
+	for (size_t i = 0; i < a->n_gres; i++) {
+		const char *name = a->gres[i]->name, *file;
+		for (size_t k = 0; a->gres[i]->n_file && (file = file_of(a, name, k)); k++)
+			if (!sch__same(file, file_of(b, name, k)))
+				return false;
+	}
+	return true;
+}
+
 bool sch__inventory_same(const struct sch_state *st, const struct sch_node *n, const Mu__NodeConf *c)
 {
 	bool same_threads = !c->threads_per_core || c->threads_per_core == sch__tpc(n) ||
@@ -85,6 +110,9 @@ bool sch__inventory_same(const struct sch_state *st, const struct sch_node *n, c
 		return false;
 	if (!c->n_gres && !(n->row->conf && n->row->conf->n_gres))
 		return true;
+	if (sch__since(st, SCH_LEVEL_BUSY_FILES) && n->row->conf &&
+	    !(keeps_files(n->row->conf, c) && keeps_files(c, n->row->conf)))
+		return false;
 	/* The row may differ from an unchanged configuration after scontrol update Gres=. */
 	return (sch__since(st, SCH_LEVEL_COMMANDS) && same_gres_lines(n->row->conf, c)) || same_gres(st, n->row, c);
 }
