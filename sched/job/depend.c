@@ -1,7 +1,7 @@
 /* sched/job/depend.c: jobs that wait for others. Each item of --dependency has a letter in the job's row, in the
  * order written: u (open), f (fulfilled), x (can never be). A letter that is not u stays: what became of the
- * other job later, or its leaving State, changes nothing. Items are looked at again when the job they name
- * starts or ends, and those with minutes when their moment comes. */
+ * other job later, or its leaving State, changes nothing. Only a late success corrects it. Items are looked at again
+ * when the job they name starts or ends, and those with minutes when their moment comes. */
 #include "sched/job/errand.h"
 
 #include <assert.h>
@@ -669,10 +669,87 @@ static bool tell_some_dependents(struct sch_ev *ev, const struct sch_job *p, Mu_
 	return false;
 }
 
+/* ---- a success that replaces NODE_FAIL ---- */
+
+enum { PHASE_CORRECTION = 1 }; /* of WORK_DEPENDENTS */
+
+/* Whether look_at can tell what has become of ITEM of J. Nothing follows the items of a list that is decided. */
+static bool can_look_at(const struct sch_state *st, const struct sch_job *j, const struct mu_depend *item)
+{
+	const struct sch_array *a = sch__array(st, item->job);
+	if (item->kind == MU_DEPEND_SINGLETON)
+		return true;
+	if (item->has_task)
+		return a && sch__array_task(st, a, item->task);
+	if (a && item->kind == MU_DEPEND_AFTERCORR && j->array)
+		return !j->tasks && sch__array_task(st, a, j->task);
+	return a || sch__job(st, item->job);
+}
+
+static bool asks_for_result(const struct mu_depend *item, const struct sch_job *p)
+{
+	bool by_result = item->kind == MU_DEPEND_AFTEROK || item->kind == MU_DEPEND_AFTERNOTOK ||
+			 item->kind == MU_DEPEND_AFTERCORR;
+	return by_result && (item->job == p->id || item->job == sch__job_family(p));
+}
+
+/* Opens the items of J that the result of P now answers differently, and looks at them again. */
+static void correct_letters(struct sch_ev *ev, struct sch_job *j, const struct sch_job *p)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct sch_state *st = ev->st;
+	char *letters = mu_arena_strdup(&arena, sch__rare(j)->depend);
+	struct mu_depends d;
+	sch__depend_items_of(j, &arena, &d);
+	sch__work_spend(st, sch__job_cost(j) + d.count * SCH_COST_VISIT);
+	for (size_t i = 0; i < d.count; i++) {
+		bool is_known = can_look_at(st, j, &d.item[i]);
+		if (letters[i] == OPEN && !is_known && !is_undecided(j))
+			return; /* The item would stay open for ever. */
+		if (is_known && asks_for_result(&d.item[i], p) &&
+		    letters[i] != look_at(st, j, &d.item[i], ev->now, 0, &(int64_t){0}))
+			letters[i] = OPEN;
+	}
+	if (strcmp(letters, sch__rare(j)->depend) == 0)
+		return;
+	sch__queue_out(st, j);
+	sch__depend_index(st, j, false);
+	memcpy(sch__rare(j)->depend, letters, d.count);
+	look_again(st, j, d.item);
+	sch__depend_index(st, j, true);
+	sch__touch(st, &j->rec);
+	follow_letters(ev, j);
+}
+
+/* Answered items are in no index, so this visits all jobs. */
+static bool correct_some_dependents(struct sch_ev *ev, const struct sch_job *p, Mu__WorkRow *row)
+{
+	struct sch_job *j;
+	while ((j = sch__job_from(ev->st, (uint64_t)row->after + 1, NULL)) && sch__work_left(ev->st)) {
+		SCH_SET(row, after, j->id);
+		sch__work_spend(ev->st, SCH_COST_VISIT);
+		if (j->state == JOB_PENDING && !j->restarts && sch__rare(j)->depend_count)
+			correct_letters(ev, j, p);
+	}
+	return !j;
+}
+
+void sch__depend_correct(struct sch_state *st, const struct sch_job *p)
+{
+	Mu__WorkRow row = sch__work_of_cluster(MU__WORK_KIND__WORK_DEPENDENTS);
+	SCH_SET(&row, job, p->id);
+	SCH_SET(&row, phase, PHASE_CORRECTION);
+	sch__work_add(st, &row);
+}
+
+/* ---- telling the dependents ---- */
+
 /* Until this is finished the parent is not purged, nor requeued by request once it has ended. */
 bool sch__dependents_slice(struct sch_ev *ev, Mu__WorkRow *row)
 {
 	const struct sch_job *p = sch__job(ev->st, row->job);
+	if (p && row->phase == PHASE_CORRECTION)
+		return correct_some_dependents(ev, p, row);
 	return !p || tell_some_dependents(ev, p, row);
 }
 

@@ -21,6 +21,8 @@ void sch__depend_apart(struct sch_ev *ev, struct sch_job *j, Mu__ResolvedParent 
 void sch__depend_again(struct sch_ev *ev, struct sch_job *j); /* looks at its open items */
 /* A slice of WORK_DEPENDENTS; true after the last. */
 bool sch__dependents_slice(struct sch_ev *ev, Mu__WorkRow *row);
+/* P, which had ended as NODE_FAIL, has succeeded after all. Its dependents that have not started follow, in slices. */
+void sch__depend_correct(struct sch_state *st, const struct sch_job *p);
 void sch__depend_parent(struct sch_ev *ev, struct sch_job *p); /* P started or ended */
 void sch__depend_kill(struct sch_ev *ev, struct sch_job *j);   /* where it never can and asked for it */
 bool sch__depend_kills(const struct sch_state *st, const struct sch_job *j);

@@ -342,6 +342,8 @@ static void finish_failed(struct sch_ev *ev, struct sch_job *j, uint32_t state)
 		sch__touch(st, &j->array->rec);
 	}
 	sch__job_set_state(ev, j, state);
+	if (state == JOB_COMPLETED && sch__since(st, SCH_LEVEL_LATE_DEPENDENTS))
+		sch__depend_correct(st, j);
 }
 
 bool sch__job_interrupted(const struct sch_job *j)
