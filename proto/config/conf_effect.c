@@ -298,13 +298,45 @@ void conf__report_effects(struct conf *c)
 	}
 }
 
-static bool has_gpus(const Mu__Config *config)
+struct gpu_nodes {
+	size_t with_devices, without_devices;
+	const char *first_without;
+};
+
+static struct gpu_nodes count_gpu_nodes(const Mu__Config *config)
 {
-	for (size_t i = 0; i < config->n_node; i++)
-		for (size_t k = 0; k < config->node[i]->n_gres; k++)
-			if (strcmp(config->node[i]->gres[k]->name, "gpu") == 0)
-				return true;
-	return false;
+	struct gpu_nodes nodes = {0};
+
+	for (size_t i = 0; i < config->n_node; i++) {
+		const Mu__NodeConf *node = config->node[i];
+		bool has_devices = false, lacks_devices = false;
+
+		for (size_t k = 0; k < node->n_gres; k++) {
+			if (strcmp(node->gres[k]->name, "gpu") != 0 || !node->gres[k]->count)
+				continue;
+			if (node->gres[k]->n_file || node->gpu_detect)
+				has_devices = true;
+			else
+				lacks_devices = true;
+		}
+		nodes.with_devices += has_devices;
+		if (lacks_devices && !nodes.without_devices++)
+			nodes.first_without = node->name;
+	}
+	return nodes;
+}
+
+static void report_open_gpus(struct conf *c, const struct gpu_nodes *nodes)
+{
+	const char *others = nodes->without_devices > 1
+				 ? mu_arena_printf(c->arena, " and %zu more", nodes->without_devices - 1)
+				 : "";
+
+	conf__differs(c, "Gres=gpu",
+		      mu_arena_printf(c->arena,
+				      "every job can open the GPUs of node %s%s, because they have no device "
+				      "files; add File or AutoDetect to gres.conf",
+				      nodes->first_without, others));
 }
 
 void conf__report_confinement(struct conf *c)
@@ -316,10 +348,11 @@ void conf__report_confinement(struct conf *c)
 	    {MU_KEY_ConstrainCores, "jobs can use only their own CPUs"},
 	    {MU_KEY_ConstrainRAMSpace, "jobs that exceed their memory are killed"},
 	    {MU_KEY_ConstrainSwapSpace, "jobs cannot swap beyond AllowedSwapSpace"},
-	    {MU_KEY_ConstrainDevices, "jobs can open only the GPUs that they requested"},
+	    {MU_KEY_ConstrainDevices, "jobs can open only the GPUs of gres.conf that they requested"},
 	};
 	const Mu__Config *config = c->config;
 	bool has_plugin = mu_list_has(mu_conf_TaskPlugin(config), "task/cgroup");
+	struct gpu_nodes gpus = count_gpu_nodes(config);
 
 	c->file = NULL;
 	for (size_t i = 0; i < ROWS(rows); i++) {
@@ -340,8 +373,11 @@ void conf__report_confinement(struct conf *c)
 							      : "on by default",
 						      rows[i].effect, key));
 	}
-	if (has_plugin && mu_conf_stored(config, MU_KEY_ConstrainDevices) &&
-	    mu_cgroup_conf_is_on(config, MU_KEY_ConstrainDevices) && has_gpus(config))
+	if (!mu_cgroup_conf_is_on(config, MU_KEY_ConstrainDevices))
+		return;
+	if (gpus.without_devices)
+		report_open_gpus(c, &gpus);
+	if (has_plugin && mu_conf_stored(config, MU_KEY_ConstrainDevices) && gpus.with_devices)
 		conf__differs(c, "ConstrainDevices",
 			      "confines each step and not each task, so a task that is bound to one GPU can "
 			      "also open the other GPUs of its step");

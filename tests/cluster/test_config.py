@@ -98,9 +98,8 @@ def test_stale_and_damaged_files(t):
 @test(prolog=False)
 def test_lost_confinement_of_tasks_is_named(t):
     """Slurm's task/cgroup confines a task to the GPUs that it is bound to."""
-    c = t.cluster(controllers=1, nodes=1)
-    with open(os.path.join(c.dir, "muster.conf")) as f:
-        text = f.read() + "NodeName=later CPUs=1 Gres=gpu:1\nGresTypes=gpu\n"
+    c = t.cluster(controllers=1, nodes=1, gpus=1)
+    text = c.read("../muster.conf")
     for plugin, is_lost in ("task/cgroup", True), ("task/affinity", False):
         report = c.run("musterd", "-t", "-f", c.script(text + "TaskPlugin=%s\n" % plugin, "../checked.conf")).ok().err
         equal("confines each step and not each task" in report, is_lost, "whether the loss is named with " + plugin)

@@ -55,6 +55,40 @@ def test_devices_are_confined_by_default(t: Test) -> None:
     c.wait_idle()
 
 
+@test(prolog=False)
+def test_files_of_a_busy_node_stay(t: Test) -> None:
+    """In another order, the index that is free would name the device that is in use."""
+    c = t.cluster(controllers=1, nodes=1, gpus=2)
+    job = start_gpu_job(c)
+    gres = c.read("../gres.conf")
+    first, second = c.dir + "/dev/n1-gpu0", c.dir + "/dev/n1-gpu1"
+    line = "NodeName=n1 Name=gpu Type=test File=%s\n"
+    swapped = line % (second + "," + first)
+    for text in swapped, line % second + line % first, line % ("/dev/full," + second), "", "AutoDetect=nvml\n":
+        local.write(c.dir + "/gres.conf", text)
+        c.run("scontrol", "reconfigure").refused("Node n1 has jobs")
+    for text in line % (first + "," + second), gres:
+        local.write(c.dir + "/gres.conf", text)
+        c.run("scontrol", "reconfigure").ok()
+    equal(seen_by_step(c, "--mem=50", "--gres=gpu:1"), "open 1 cuda 0", "the GPU of a second job")
+    c.run("scancel", job).ok()
+    c.wait_idle()
+    local.write(c.dir + "/gres.conf", swapped)
+    c.run("scontrol", "reconfigure").ok()
+
+
+@test(prolog=False)
+def test_gpus_without_files_are_reported(t: Test) -> None:
+    c = t.cluster(controllers=1, nodes=2, gpus=1, settings={"TaskPlugin": EXAMPLE_PLUGINS})
+    gres = c.read("../gres.conf")
+    for text, open_nodes, is_any_confined in (
+            (gres, [], True), ("AutoDetect=nvml\n", [], True), (gres.splitlines()[0], ["n2"], True), ("", ["n1 and 1 more"], False)):
+        local.write(c.dir + "/gres.conf", text)
+        report = c.run("musterd", "-t", "-f", c.dir + "/muster.conf").ok().err
+        equal(re.findall(r"every job can open the GPUs of node (.*?),", report), open_nodes, "the nodes named with %r" % text)
+        equal("confines each step" in report, is_any_confined, "whether steps are said to be confined with %r" % text)
+
+
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_upgrade_confines_devices(t: Test) -> None:
     """Steps of a job find their GPU whichever release has started the job, also after going back."""
