@@ -142,6 +142,7 @@ def test_agent_stays_up(t):
             ("muster.conf", with_key(c.read("../muster.conf"), "JobContainerType", "job_container/tmpfs"), "needs this file"),
             ("muster.conf", with_key(c.read("../muster.conf"), "SlurmdSpoolDir", t.dir) + "MusterPidsMax=99\n", "new SlurmdSpoolDir")):
         before = c.read("../" + file)
+        c.wait_idle()  # A job that is still completing keeps the node's device files from changing.
         write(c, file, text)
         reconfigure(c)
         c.wait_logged("n1", complaint)
