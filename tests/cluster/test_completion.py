@@ -58,7 +58,7 @@ def test_bash_completion(t):
         ("sbatch -L ", "ansys matlab"),
         ("sbatch --open-mode=", "append truncate"),
         ("sbatch --gpus-per-", "--gpus-per-node= --gpus-per-socket= --gpus-per-task="),
-        ("muster controller confirm ", "clock outage"),
+        ("muster controller confirm ", "clock outage removals"),
         ("muster node ", "enroll list remove"),
         ("muster forward 1 80 --", "--allow --help --node"),
         ("muster events --node ", "n1 n2"),
