@@ -147,12 +147,14 @@ def test_directory_hangs_at_start(t):
     job = c.sbatch("-H", "--no-requeue", "-o", "groups", "--wrap", "id -G", user=SLOW)
     directory.set("hang")
     c.stop("c1")
+    before = directory.calls()
     with directory:
         c.start("c1")
     c.run("scontrol", "release", job).ok()
     c.wait_ended(job)
-    equal((c.read("groups").split()[1:], directory.calls()), (["70000"], 3),
-          "the submitted groups, and the look-ups with the leader's check for a removal")
+    equal(c.read("groups").split()[1:], ["70000"], "the submitted groups")
+    # One is for the groups. The check for a removal asks at most once before the controller leads, and once afterwards.
+    check(directory.calls() - before in (2, 3), "%d look-ups hang", directory.calls() - before)
 
 
 @test(sizes="ci full", build="plain")
