@@ -70,7 +70,8 @@ def test_restore_holds_jobs(t):
     wait_ended(c, *jobs)
     equal([c.read(name) for name in outputs], ["ran\nran\n"] * len(outputs), "the output after the release")
     equal(reasons(c), {**others, "kept": "JobHeldAdmin", "service": "BeginTime", "cron": "BeginTime"}, "the reasons after the release")
-    equal(c.run(*release).ok().out, "Released 0 restored jobs\n", "a second release")
+    # The survivor keeps its mark until its node has responded to the restarted controller.
+    wait_until("a release that finds no job", 60, lambda: c.run(*release).ok().out == "Released 0 restored jobs\n")
     survivor.completes_once()
     c.check_history()
 
