@@ -224,6 +224,7 @@ struct sch_job_rare {
 	uint32_t *plan_gpu_set;	     /* by node: sch_pick.gpu_set */
 	Mu__PlanDetail *plan_detail; /* as in JobRow; may be NULL */
 	int64_t switch_key;	     /* where it lies among the switch waits; 0: nowhere */
+	uint64_t changed_pos;	     /* as in JobRow */
 	Mu__ServiceState *service;   /* these two as in JobRow; see sched/state/service.h */
 	Mu__Replica *replica;
 };

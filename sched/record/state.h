@@ -44,6 +44,7 @@ struct sch_config_rec {
 	bool first_fit;
 	uint32_t bf_max_job, bf_max_user, bf_max_part,
 	    bf_max_array; /* SchedulerParameters; 0: no bound of its own */
+	uint32_t bf_min_priority, bf_part_reserve; /* bf_min_prio_reserve, bf_job_part_count_reserve */
 	int64_t bf_window_usec, bf_resolution_usec, switch_wait_sec;
 	enum { SCH_BY_NOTHING, SCH_BY_PARTITION, SCH_BY_QOS } preempt_by; /* PreemptType */
 	uint32_t preempt_mode;						  /* enum sch_preempt_how */
