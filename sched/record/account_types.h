@@ -55,6 +55,7 @@ struct sch_tally_item {
 };
 struct sch_tally {
 	uint32_t jobs, submits; /* running; all that have not ended */
+	uint32_t leaving;	/* those submits that are completing, which no limit counts */
 	uint32_t count;
 	struct sch_tally_item *item; /* by TRES number */
 	uint32_t accruing;	     /* waiting jobs that have a place among those whose age counts */
