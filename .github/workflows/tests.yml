@@ -21,7 +21,7 @@ jobs:
     steps:
       - name: Install git for the checkout
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: tests/run
