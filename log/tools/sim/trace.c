@@ -245,11 +245,14 @@ static char *value_of(const struct reader *r, enum role role)
 static int fail_for_value(const struct reader *r, enum role role, const char *remedy)
 {
 	char *value = value_of(r, role);
+	const char *column = r->header.field[r->column[role] - 1];
 	const char *character = mu_text_confusable(value, strlen(value));
 
-	return mu_fail(r->err, MU_EINVAL, "%s:%zu: %s is \"%.80s\"%s%s; %s", r->options->path, r->row.line,
-		       r->header.field[r->column[role] - 1], mu_mask_string(value),
-		       character ? ", with " : "", character ? character : "", remedy);
+	if (character)
+		return mu_fail(r->err, MU_EINVAL, "%s:%zu: %s is \"%.80s\", with %s; %s", r->options->path,
+			       r->row.line, column, mu_mask_string(value), character, remedy);
+	return mu_fail(r->err, MU_EINVAL, "%s:%zu: %s is \"%.80s\"; %s", r->options->path, r->row.line,
+		       column, mu_mask_string(value), remedy);
 }
 
 static int read_time(struct reader *r, enum role role, int64_t *ret_sec)
