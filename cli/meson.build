@@ -73,6 +73,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'move/crontabs.c', 'move/licenses.c', 'move/paths.c', 'move/copy.c', 'move/snapshot.c',
     'doctor/slurm_remains.c',
     'move/nodes.c', 'move/options.c', 'move/queue.c', 'move/reservations.c', 'move/submission.c',
+    'move/queue_table.c', 'move/slurm_version.c',
     'queue/sinfo.c', 'queue/sprio.c', 'queue/sstat.c',
     'recurring/crontab_edit.c', 'recurring/crontab_file.c', 'recurring/crontab_install.c', 'recurring/scrontab.c',
     'recurring/strigger.c',

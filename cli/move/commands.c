@@ -10,12 +10,14 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/sacctmgr/sacctmgr.h"
 #include "cli/scontrol/scontrol.h"
 #include "log/client/progress.h"
 #include "log/os/files.h"
 #include "log/os/spawn.h"
+#include "proto/base/compare.h"
 #include "proto/base/printable.h"
 
 enum { COMMAND_MSEC = 300000, OUTPUT_BYTES_MAX = 1 << 30, SCRIPT_WORDS_MAX = 16 };
@@ -41,7 +43,31 @@ static const char *first_line(struct mu_buf *messages)
 	return messages->len ? mu_mask_string(strsep(&rest, "\n")) : "no message";
 }
 
-int slurm_spawn(const struct move *m, struct spawn command, int fd, struct mu_err *err)
+/* Adds to RET_LINES the lines of MESSAGES that are not among the notices, without the name of COMMAND. Changes MESSAGES. */
+static void add_complaints(const struct move *m, const char *command, char *messages,
+			   struct mu_buf *ret_lines)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *prefix = mu_arena_printf(&arena, "%s: ", command);
+	const char *notices = mu_arena_printf(&arena, "\n%s", m->slurm_notices ? m->slurm_notices : "");
+
+	for (const char *line; (line = strsep(&messages, "\n"));) {
+		if (mu_starts_with(line, prefix))
+			line += strlen(prefix);
+		if (*line && !strstr(notices, mu_arena_printf(&arena, "\n%s\n", line)))
+			mu_buf_printf(ret_lines, "%s\n", line);
+	}
+}
+
+static void print_complaints(const struct move *m, const char *command, struct mu_buf *complaints)
+{
+	for (char *rest = (char *)complaints->data, *line; (line = strsep(&rest, "\n"));)
+		if (*line)
+			cli_warning(m->cli, "import: Slurm's %s says: %s", command, mu_mask_string(line));
+}
+
+static int spawn_command(const struct move *m, struct spawn command, int fd, struct mu_buf *ret_complaints,
+			 struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
@@ -66,10 +92,22 @@ int slurm_spawn(const struct move *m, struct spawn command, int fd, struct mu_er
 		return mu_fail(err, MU_EIO, "cannot run %s: %s%s", command.program, strerror(-code),
 			       code == -ENOENT ? "; name the directory of Slurm's commands with --slurm-bin"
 					       : "");
-	if (status && !messages.len)
-		(void)files_read_fd(fd, SPAWN_OUTPUT_MAX, &messages);
-	return status ? mu_fail(err, MU_EIO, "Slurm's %s failed: %s", command.argv[0], first_line(&messages))
-		      : 0;
+	add_complaints(m, command.argv[0], (char *)messages.data, ret_complaints);
+	if (!status)
+		return 0;
+	if (!ret_complaints->len)
+		(void)files_read_fd(fd, SPAWN_OUTPUT_MAX, ret_complaints);
+	return mu_fail(err, MU_EIO, "Slurm's %s failed: %s", command.argv[0], first_line(ret_complaints));
+}
+
+int slurm_spawn(const struct move *m, struct spawn command, int fd, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf complaints = {0};
+
+	if (spawn_command(m, command, fd, &complaints, err))
+		return err->code;
+	print_complaints(m, command.argv[0], &complaints);
+	return 0;
 }
 
 int move_memory_file(const void *data, size_t len)
@@ -82,13 +120,13 @@ int move_memory_file(const void *data, size_t len)
 	return -1;
 }
 
-/* INPUT is a descriptor as struct spawn takes it. */
-static int run_with_input(const struct move *m, const char *const *words, int input, struct mu_arena *arena,
-			  char **ret, struct mu_err *err)
+static int read_output(const struct move *m, const char *const *words, struct mu_arena *arena, char **ret,
+		       struct mu_buf *ret_complaints, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
+	struct spawn command = {.argv = (char *const *)words, .fd = {SPAWN_NULL}};
 	int fd = move_memory_file("", 0);
-	int code = slurm_spawn(m, (struct spawn){.argv = (char *const *)words, .fd = {input}}, fd, err);
+	int code = spawn_command(m, command, fd, ret_complaints, err);
 
 	if (!code && files_read_fd(fd, OUTPUT_BYTES_MAX, &output))
 		code = mu_fail(err, MU_EIO, "the output of Slurm's %s is larger than 1 GiB", words[0]);
@@ -100,18 +138,45 @@ static int run_with_input(const struct move *m, const char *const *words, int in
 int slurm_run(const struct move *m, const char *const *words, struct mu_arena *arena, char **ret,
 	      struct mu_err *err)
 {
-	return run_with_input(m, words, SPAWN_NULL, arena, ret, err);
+	MU_CLEANUP(mu_buf_free) struct mu_buf complaints = {0};
+
+	if (read_output(m, words, arena, ret, &complaints, err))
+		return err->code;
+	if (complaints.len)
+		return mu_fail(err, MU_EIO, "the answer of Slurm's %s may be incomplete, because it says: %s",
+			       words[0], first_line(&complaints));
+	return 0;
+}
+
+int slurm_run_first(struct move *m, const char *const *words, char **ret, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf notices = {0};
+
+	if (read_output(m, words, &m->cli->arena, ret, &notices, err))
+		return err->code;
+	if (notices.len)
+		m->slurm_notices = mu_arena_strdup(&m->cli->arena, (char *)notices.data);
+	print_complaints(m, words[0], &notices);
+	return 0;
+}
+
+/* INPUT is a descriptor as struct spawn takes it. */
+static int change_with_input(const struct move *m, const char *const *words, int input, struct mu_err *err)
+{
+	int fd = move_memory_file("", 0);
+	int code = slurm_spawn(m, (struct spawn){.argv = (char *const *)words, .fd = {input}}, fd, err);
+
+	close(fd);
+	return code;
 }
 
 int slurm_feed(const struct move *m, const char *const *words, const char *input, struct mu_err *err)
 {
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	int fd = move_memory_file(input, strlen(input));
-	char *output;
 
 	if (fd < 0)
 		return mu_fail(err, MU_EIO, "cannot pass the input to %s: %s", words[0], strerror(errno));
-	int code = run_with_input(m, words, SPAWN_FD(fd), &arena, &output, err);
+	int code = change_with_input(m, words, SPAWN_FD(fd), err);
 
 	close(fd);
 	return code;
@@ -119,10 +184,7 @@ int slurm_feed(const struct move *m, const char *const *words, const char *input
 
 int slurm_change(const struct move *m, const char *const *words, struct mu_err *err)
 {
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	char *output;
-
-	return m->plan ? 0 : slurm_run(m, words, &arena, &output, err);
+	return m->plan ? 0 : change_with_input(m, words, SPAWN_NULL, err);
 }
 
 static char *empty_if_unset(char *value)

@@ -23,6 +23,9 @@ struct move {
 	bool is_snapshot;   /* the cluster is a sandbox, and Slurm is only read */
 	/* From move_read_config: */
 	const char *slurm_cluster, *slurm_tres;
+	unsigned slurm_version; /* of its commands: 2405 is 24.05 */
+	const char
+	    *slurm_notices; /* lines that every command prints about slurm.conf, without the command's name */
 	uint32_t slurm_next_id, slurm_max_id;
 	bool slurm_has_database;
 	struct mu_map refusals; /* by ID, why Slurm has not taken the copy of a job */
@@ -30,14 +33,18 @@ struct move {
 	    cron_jobs; /* by ID, the jobs of scrontab tables: why each stays, or "" if it goes with its table */
 };
 
-/* The output of Slurm's command WORDS, with times in seconds since 1970. 0, or MU_EIO with Slurm's message. */
+/* The output of Slurm's command WORDS, with times in seconds since 1970. 0, or MU_EIO with Slurm's message.
+ * A message is a failure whatever the exit status is, unless it is in m->slurm_notices: squeue and sinfo exit with 0
+ * after an unknown field, and sacct did so after other errors. */
 int slurm_run(const struct move *m, const char *const *words, struct mu_arena *arena, char **ret,
 	      struct mu_err *err);
-/* The same for a command that changes something. With m->plan it does nothing. */
+/* The same for the first command, which must not need the controller. Its messages become m->slurm_notices, and warnings. */
+int slurm_run_first(struct move *m, const char *const *words, char **ret, struct mu_err *err);
+/* Runs a command that changes something. If it succeeds, its messages are warnings. With m->plan it does nothing. */
 int slurm_change(const struct move *m, const char *const *words, struct mu_err *err);
 /* The same with INPUT as its standard input, whatever m->plan is. */
 int slurm_feed(const struct move *m, const char *const *words, const char *input, struct mu_err *err);
-/* Runs COMMAND, by default Slurm's program of that name, and writes its output to FD. */
+/* Runs COMMAND, by default Slurm's program of that name, and writes its output to FD. Messages are as above. */
 int slurm_spawn(const struct move *m, struct spawn command, int fd, struct mu_err *err);
 /* A descriptor from which these bytes can be read, or -1. */
 int move_memory_file(const void *data, size_t len);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/move/slurm_version.h"
 #include "log/os/spawn.h"
 #include "proto/base/compare.h"
 #include "proto/layout/job_env.h"
@@ -65,6 +66,10 @@ int move_environment_parse(const struct move *m, char *text, struct mu_buf *out,
 			       "its environment is unavailable; Slurm stores it only for jobs that are "
 			       "submitted with AccountingStoreFlags=job_env");
 	for (const char *line; text && *text && !mu_starts_with(line = strsep(&text, "\n"), title);) {
+		bool is_last = !text || !*text || mu_starts_with(text, title);
+
+		if (is_last && !*line && m->slurm_version < SLURM_ENDS_VARIABLES_PLAINLY)
+			break;
 		if (!in_function && is_assignment(line)) {
 			variable = line;
 			in_function = mu_starts_with(line, "BASH_FUNC_") && strstr(line, "=() {");

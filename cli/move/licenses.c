@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/move/slurm_version.h"
+
 /* Slurm does not quote, so the free text comes last. */
 enum column {
 	CLUSTER,
@@ -20,10 +22,15 @@ enum column {
 static const char *const column_name[COLUMNS] = {"Cluster",	 "Name",  "Server",  "ServerType", "Count",
 						 "LastConsumed", "Flags", "Allowed", "Description"};
 
-static bool split_row(char *line, char *ret[COLUMNS])
+static bool has_column(const struct move *m, enum column column)
+{
+	return column != LAST_CONSUMED || m->slurm_version >= SLURM_SHOWS_LAST_CONSUMED;
+}
+
+static bool split_row(const struct move *m, char *line, char *ret[COLUMNS])
 {
 	for (enum column i = 0; i < DESCRIPTION; i++)
-		ret[i] = strsep(&line, "|");
+		ret[i] = has_column(m, i) ? strsep(&line, "|") : (char *)"";
 	ret[DESCRIPTION] = line;
 	return line != NULL;
 }
@@ -59,7 +66,8 @@ int move_licenses(struct move *m, struct mu_err *err)
 	if (!m->slurm_has_database)
 		return 0;
 	for (enum column i = 0; i < COLUMNS; i++)
-		mu_buf_printf(&format, "%s%s", i ? "," : "format=", column_name[i]);
+		if (has_column(m, i))
+			mu_buf_printf(&format, "%s%s", i ? "," : "format=", column_name[i]);
 	mu_buf_str(&own, "\n");
 	if (slurm_run(m, WORDS("sacctmgr", "show", "resource", "withclusters", "-nP", (char *)format.data),
 		      arena, &rest, &why)) {
@@ -70,7 +78,7 @@ int move_licenses(struct move *m, struct mu_err *err)
 	if (own_sacctmgr(m, WORDS("show", "resource", "-nP", "format=Name,Server"), &own, err))
 		return err->code;
 	for (char *line; (line = strsep(&rest, "\n"));) {
-		if (!split_row(line, cell) || strcasecmp(cell[CLUSTER], m->slurm_cluster) != 0)
+		if (!split_row(m, line, cell) || strcasecmp(cell[CLUSTER], m->slurm_cluster) != 0)
 			continue;
 		if (!strcasestr((char *)own.data,
 				mu_arena_printf(arena, "\n%s|%s\n", cell[NAME], cell[SERVER])))

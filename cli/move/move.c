@@ -19,6 +19,7 @@
 #include "cli/move/licenses.h"
 #include "cli/move/nodes.h"
 #include "cli/move/reservations.h"
+#include "cli/move/slurm_version.h"
 #include "cli/submit/submitter.h"
 
 static const char LOCK_PATH[] = "/run/muster-import.lock";
@@ -48,7 +49,7 @@ int move_read_config(struct move *m, struct mu_err *err)
 		return mu_fail(err, MU_EINVAL,
 			       "%s has Muster's commands; name the directory of Slurm's with --slurm-bin",
 			       m->slurm_bin);
-	if (slurm_run(m, WORDS("scontrol", "show", "config"), &m->cli->arena, &config, err))
+	if (slurm_version_read(m, &config, err))
 		return err->code;
 	m->slurm_cluster = setting(m, config, "ClusterName", "");
 	m->slurm_tres = setting(m, config, "AccountingStorageTRES", "");

@@ -1,10 +1,12 @@
 /* See options.h. */
 #include "cli/move/options.h"
 
+#include <fnmatch.h>
 #include <string.h>
 #include <strings.h>
 
 #include "cli/move/environment.h"
+#include "cli/move/slurm_version.h"
 #include "cli/submit/foreign.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/srun_image.h"
@@ -163,6 +165,55 @@ int move_options_apply_shown(char *const *field, struct cli_args *args, struct m
 	return 0;
 }
 
+/* ---- the files of an array, whose patterns older releases may replace for one record ---- */
+
+/* Whether PATTERN has IDs, such as %j or %4a, and PATH can be the result of replacing them. */
+static bool has_replaced_ids(const char *path, const char *pattern)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf glob = {0};
+	bool has_ids = false;
+
+	mu_buf_str(&glob, *pattern == '/' ? "" : "*/");
+	for (const char *p = pattern; *p; p++) {
+		if (*p != '%') {
+			mu_buf_printf(&glob, "\\%c", *p);
+			continue;
+		}
+		p += 1 + strspn(p + 1, "0123456789");
+		if (!*p)
+			return false;
+		bool is_id = strchr("Aaj", *p);
+
+		mu_buf_str(&glob, is_id ? "[0-9]*" : "*");
+		has_ids = has_ids || is_id;
+	}
+	return has_ids && fnmatch((char *)glob.data, path, 0) == 0;
+}
+
+/* Puts the submitted names back into FIELD, so that each task keeps a file of its own. */
+static int restore_patterns(char **field, const struct cli_args *args, struct mu_arena *arena,
+			    struct mu_err *err)
+{
+	static const char no_task[] = "4294967294"; /* for %a, while the tasks share a record */
+
+	for (size_t i = 0; i < SHOWN; i++) {
+		int option = shown[i].option;
+		char **path = &field[shown[i].field];
+		const char *submitted = cli_args_value(args, option);
+
+		if (option != OPT_input && option != OPT_output && option != OPT_error)
+			continue;
+		if (submitted && has_replaced_ids(*path, submitted))
+			*path = mu_arena_strdup(arena, submitted);
+		else if (strstr(*path, no_task))
+			return mu_fail(err, MU_EINVAL, "squeue does not show the pattern of its --%s",
+				       mu_options[option].name);
+	}
+	return 0;
+}
+
+/* ---- reading ---- */
+
 static int add_directives(const char *script, size_t component, struct cli_args *args, struct mu_arena *arena,
 			  struct mu_err *err)
 {
@@ -205,8 +256,15 @@ int move_options_read(const struct move *m, struct cli *c, const struct queue_jo
 		cli_args_append(args, &line[count < on_line ? count : on_line - 1].args, CLI_LINE, NULL, 0,
 				&c->arena);
 		cli_args_environment(args, MU_SBATCH, get_variable, &c->arena);
-		if ((!wrapped && add_directives(source->script, count, args, &c->arena, err)) ||
-		    move_options_apply_shown(r->field, args, &c->arena, err))
+		if (!wrapped && add_directives(source->script, count, args, &c->arena, err))
+			return err->code;
+		char **field =
+		    (char **)mu_arena_dup(&c->arena, (void *)r->field, QUEUE_FIELDS * sizeof *field);
+		bool may_lack_patterns = j->tasks && m->slurm_version < SLURM_KEEPS_FILE_PATTERNS;
+
+		if (may_lack_patterns && restore_patterns(field, args, &c->arena, err))
+			return err->code;
+		if (move_options_apply_shown(field, args, &c->arena, err))
 			return err->code;
 		count++;
 	}

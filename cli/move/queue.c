@@ -14,11 +14,6 @@
 
 enum { MARK_BYTES = 32, ARRAY_SIZE_MAX = 4000001 };
 
-static const char *const columns[] = {
-#define QUEUE_FIELD(name, word, kind) word,
-#include "cli/move/fields.def"
-#undef QUEUE_FIELD
-    NULL};
 static const enum field_kind {
 	IDENTITY,
 	STATUS,
@@ -26,7 +21,6 @@ static const enum field_kind {
 } kinds[] = {
 #define QUEUE_FIELD(name, word, kind) kind,
 #include "cli/move/fields.def"
-#undef QUEUE_FIELD
 };
 
 uint32_t queue_number(const char *text)
@@ -305,31 +299,20 @@ int queue_read_own(const struct move *m, struct queue *q, struct queue_job *j, s
 	return code == MU_EJOBID ? 0 : code;
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-	uint32_t x = queue_number(((char *const *)a)[FIELD_ID]),
-		 y = queue_number(((char *const *)b)[FIELD_ID]);
-
-	return (x > y) - (x < y);
-}
-
 int queue_read(const struct move *m, uint32_t only, struct queue *q, struct mu_err *err)
 {
-	const char *words[] = {"squeue", "--all", "--local", "--noheader", "--noconvert", NULL, NULL};
-	const char **selection = &words[sizeof words / sizeof *words - 2];
 	struct queue_job **tail = &q->first;
 	struct slurm_table table = {0};
 	uint64_t id = 0;
 
 	queue_done(q);
-	*selection = only ? mu_arena_printf(&q->arena, "--jobs=%u", only) : NULL;
-	int code = slurm_table(m, words, columns, &q->arena, &table, err);
-	*selection = NULL;
+	const char *selection = only ? mu_arena_printf(&q->arena, "--jobs=%u", only) : NULL;
+	int code = queue_table_read(m, selection, &q->arena, &table, err);
+
 	if (code && only) /* squeue also fails for an ID that Slurm has forgotten. */
-		code = slurm_table(m, words, columns, &q->arena, &table, err);
+		code = queue_table_read(m, NULL, &q->arena, &table, err);
 	if (code)
 		return code;
-	qsort((void *)table.cell, table.rows, QUEUE_FIELDS * sizeof *table.cell, compare_ids);
 	for (size_t i = 0; i < table.rows; i++)
 		add_record(q, table.cell + i * QUEUE_FIELDS);
 	for (struct queue_job *j; !code && (j = mu_map_next_u64(&q->by_id, id + 1, &id));) {

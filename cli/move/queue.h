@@ -7,17 +7,12 @@
 #define CLI_MOVE_QUEUE_H
 
 #include "cli/move/commands.h"
+#include "cli/move/queue_table.h"
 #include "proto/base/map.h"
 
 /* Marks this cluster's record, to tell a returned job from one that somebody has cancelled. */
 #define QUEUE_RETURNED "Returned to Slurm"
 
-enum queue_field {
-#define QUEUE_FIELD(name, word, kind) FIELD_##name,
-#include "cli/move/fields.def"
-#undef QUEUE_FIELD
-	QUEUE_FIELDS
-};
 enum move_stage { STAGE_NONE, STAGE_MOVING, STAGE_MOVED, STAGE_RETURNING, STAGES };
 enum move_hold { HOLD_NONE, HOLD_USER, HOLD_ADMIN, HOLDS };
 

@@ -67,8 +67,10 @@ static const char *reserved_gpus(struct command *c)
 
 static void create(struct move *m, const char *name, const char *line)
 {
-	static const char *const copied[] = {"Users",	 "Groups",	  "Accounts",	   "Licenses",
-					     "Features", "PartitionName", "MaxStartDelay", "BurstBuffer"};
+	/* QOS and AllowedPartitions are limits since 25.11. Refusing them is better than a copy that admits more jobs. */
+	static const char *const copied[] = {
+	    "QOS",	"AllowedPartitions", "Users",	      "Groups",	       "Accounts",
+	    "Licenses", "Features",	     "PartitionName", "MaxStartDelay", "BurstBuffer"};
 	struct command c = {.shown = line, .word = {"create", "reservation"}, .count = 2};
 	const char *flags = shown(&c, "Flags"), *comment = strstr(line, " Comment=");
 	struct mu_err why = {0};

@@ -12,6 +12,7 @@
 #include "cli/submit/spec.h"
 #include "proto/base/min_max.h"
 #include "proto/base/text_file.h"
+#include "proto/config/keys.h"
 #include "proto/schema/bytes.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
@@ -110,10 +111,13 @@ static int set_gres(const char *shown, struct mu_arena *arena, Mu__GresAsk ***re
 static int set_resources(char *const *field, Mu__JobSpec *s, struct mu_arena *arena, struct mu_err *err)
 {
 	uint32_t cpus = queue_number(field[FIELD_MIN_CPUS]);
-	const char *sharing = field[FIELD_SHARING];
+	const char *exclusive = field[FIELD_EXCLUSIVE];
 
-	if (*field[FIELD_BURST_BUFFER] || strcmp(sharing, "MCS") == 0)
+	if (*field[FIELD_BURST_BUFFER] || strcmp(exclusive, "MCS") == 0)
 		return mu_fail(err, MU_EINVAL, "it uses a burst buffer or MCS, which Muster lacks");
+	if (!mu_list_has("NO,NODE,USER,TOPO", exclusive))
+		return mu_fail(err, MU_EINVAL, "Slurm shows the unknown kind of exclusive access '%.40s'",
+			       exclusive);
 	if (s->ntasks_per_gpu) /* seen in 24.11 */
 		return mu_fail(
 		    err, MU_EINVAL,
@@ -124,9 +128,9 @@ static int set_resources(char *const *field, Mu__JobSpec *s, struct mu_arena *ar
 	    cpus > queue_number(field[FIELD_CPUS_PER_TASK]) * (s->ntasks_per_node + !s->ntasks_per_node))
 		SET(s, mincpus, cpus);
 	SET(s, contiguous, queue_number(field[FIELD_CONTIGUOUS]) != 0);
-	SET(s, exclusive, strcmp(sharing, "NO") == 0 || (s->exclusive && s->exclusive_topo));
-	SET(s, exclusive_user, strcmp(sharing, "USER") == 0);
-	SET(s, oversubscribe, strcmp(sharing, "YES") == 0);
+	SET(s, exclusive, strcmp(exclusive, "NODE") == 0 || (s->exclusive && s->exclusive_topo));
+	SET(s, exclusive_user, strcmp(exclusive, "USER") == 0);
+	SET(s, oversubscribe, strcmp(field[FIELD_SHARING], "YES") == 0);
 	if (s->gpus_per_socket || s->n_gres_task) /* The other counts follow from these. */
 		return 0;
 	int code = set_gres(field[FIELD_TRES_PER_NODE], arena, &s->gres, &s->n_gres, err);
@@ -273,7 +277,8 @@ int move_spec_estimate(const struct queue_job *j, char *const *field, struct mu_
 	SET(s, ntasks, MU_MAX((uint32_t)cpus / s->cpus_per_task, nodes));
 	if (queue_number(field[FIELD_NTASKS_PER_NODE]) && s->ntasks % nodes == 0)
 		SET(s, ntasks_per_node, s->ntasks / nodes);
-	SET(s, exclusive, strcmp(field[FIELD_SHARING], "NO") == 0);
+	SET(s, exclusive, mu_list_has("NODE,TOPO", field[FIELD_EXCLUSIVE]));
+	SET(s, exclusive_user, strcmp(field[FIELD_EXCLUSIVE], "USER") == 0);
 	if (!mu_mem_parse(field[FIELD_MEMORY], &least_mib, NULL) && least_mib * cpus == mib)
 		SET(s, mem_cpu_mib, least_mib);
 	else

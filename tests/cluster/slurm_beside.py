@@ -3,15 +3,18 @@ import contextlib
 import json
 import os
 import pathlib
+import platform
 import pwd
 import socket
 import subprocess
 
+import slurm_packages
 from harness import SLOW, TOP, Failed, Skip, check, equal, local, wait_until
 
 DATA = pathlib.Path(TOP, "tests/compat/move")
 DIR = pathlib.Path("/tmp/slurm")
 WORK = pathlib.Path("/tmp/move")
+ROOT = "/run/slurm-root"
 NODES = ("n1", "n2", "n3")
 COMMANDS = ("sacct", "sacctmgr", "sbatch", "scancel", "scontrol", "scrontab", "sinfo", "squeue")
 CONF = """ClusterName=site
@@ -141,15 +144,34 @@ class Real(Recorded):
         self.expect("sinfo -hN -o %t", *["idle"] * len(NODES))
 
 
-@contextlib.contextmanager
 def real():
     """Runs the Slurm of the root file system MUSTER_SLURM_ROOT, which stays unchanged."""
-    source, root = os.environ.get("MUSTER_SLURM_ROOT"), "/run/slurm-root"
+    source = os.environ.get("MUSTER_SLURM_ROOT")
     if not source:
         raise Skip("MUSTER_SLURM_ROOT is not set")
-    slurm = Real(root)
-    subprocess.run(["sh", "-ec", 'mkdir $2; mount --bind -o ro "$1" $2; mount -t tmpfs -o mode=755 none $2/run; '
-                    'for d in proc sys dev tmp etc/hosts; do mount --rbind /$d $2/$d; done', "-", source, root], check=True)
+    subprocess.run(["mount", "--mkdir", "--bind", "-o", "ro", source, ROOT], check=True)
+    return running(Real(ROOT))
+
+
+def real_oldest():
+    """Runs Debian 12's Slurm 22.05, whose files are laid over a view of the host's."""
+    if platform.freedesktop_os_release().get("VERSION_CODENAME") != "bookworm":
+        raise Skip("Slurm 22.05 needs a host with Debian 12")
+    files = slurm_packages.unpack("slurm-bookworm", [*slurm_packages.CLUSTER, *slurm_packages.ACCOUNTING, "munge"])
+    subprocess.run(["mount", "--mkdir", "--bind", "-o", "ro", "/", ROOT], check=True)
+    subprocess.run(["mount", "-t", "overlay", "-o", "lowerdir=%s/usr:/usr" % files, "none", ROOT + "/usr"], check=True)
+    # Its daemons resolve no name on a host that has only 127.0.0.1.
+    subprocess.run(["ip", "address", "add", "127.0.0.2/8", "dev", "lo"], check=True)
+    slurm = Real(ROOT)
+    (DIR / "slurm.conf").write_text(CONF + "SelectType=select/cons_tres\n")
+    (DIR / "cgroup.conf").write_text("CgroupPlugin=cgroup/v1\n")  # It cannot be disabled, but nothing uses it.
+    return running(slurm)
+
+
+@contextlib.contextmanager
+def running(slurm):
+    subprocess.run(["sh", "-ec", "mount -t tmpfs -o mode=755 none $1/run; "
+                    "for d in proc sys dev tmp etc/hosts; do mount --rbind /$d $1/$d; done", "-", ROOT], check=True)
     try:
         slurm.start()
         yield slurm
@@ -162,7 +184,7 @@ def real():
     finally:
         for line in reversed(list(slurm.daemons)):
             slurm.stop(line)
-        subprocess.run(["umount", "--lazy", root], check=True)
+        subprocess.run(["umount", "--lazy", ROOT], check=True)
 
 
 @contextlib.contextmanager

@@ -61,12 +61,13 @@ def look(t, slurm):
         out = s.move("--look", LOOK, user=USER).ok().out
         stack.callback(in_look, s, "muster fork stop %s/sandbox" % LOOK)
         check("4 running and 6 pending jobs copied, 0 left out" in out, "the report: %s", out)
-        equal(len(slurm.calls()), 11, "the calls of the refusal and the look")
+        calls = [call for call in slurm.calls() if not call.endswith("%x")]  # Before 24.05, excluded nodes take one more.
+        equal(len(calls), 11, "the calls of the refusal and the look")
         equal([call for call in slurm.calls() if not re.match(r"(\w+ show|sacct|squeue|sinfo) ", call)], [], "calls that may write")
         running = "TZ=UTC squeue -h -t R -S i -o %i/%N/%C/%u"
         equal(in_look(s, running).out.split(), [row + USER for row in ("2/n1/1/", "3/n[1-2]/4/", "4_1/n3/2/", "4_2/n3/2/")], "what runs")
         for command in (running + "/%S/%b", "TZ=UTC squeue -hr -t PD -o %i/%j/%V/%l/%C/%a"):
-            slurm.expect(command, *in_look(s, command).out.split())
+            slurm.expect(command + " | sed s,gres:,gres/,", *in_look(s, command).out.split())  # 22.05 has the colon
         equal(in_look(s, "sinfo -hR -o %N:%E; sacct -nXP -j 1 -o State; squeue -h -j 8,9 -S i -o %r; "
                          "sacctmgr -nP show assoc account=lab,sub format=User,QOS,GrpTRES").out.splitlines(),
               ["n3:bad fan", "COMPLETED", "Dependency", "JobHeldUser", "|high,normal|cpu=90", "|high,normal|", USER + "|normal|"],
@@ -227,7 +228,8 @@ def slurm_for_pilot():
     slurm = slurm_beside.Recorded()
     (DIR / "bin/scontrol").unlink()
     slurm_beside.local.write(str(DIR / "bin/scontrol"),
-                             '#!/bin/sh\necho "\nClusterName = site\nMaxJobId = 99999\nNEXT_JOB_ID = 7"\n', 0o755)
+                             '#!/bin/sh\n[ "$1" != --version ] || exec echo slurm 24.11.5\n'
+                             'echo "\nClusterName = site\nMaxJobId = 99999\nNEXT_JOB_ID = 7"\n', 0o755)
     return slurm
 
 

@@ -301,7 +301,7 @@ def test_move_without_a_database(t):
     """Such a Slurm has no remote licenses, and its sacctmgr fails. This one has no nodes and no jobs either."""
     slurm = slurm_beside.Recorded()
     config = "\nAccountingStorageType   = (null)\nClusterName = site\nMaxJobId = 99999\nNEXT_JOB_ID = 1\n"
-    scripts = {"sacctmgr": "exit 1", "scontrol": '[ "$2" != config ] || echo "%s"' % config}
+    scripts = {"sacctmgr": "exit 1", "scontrol": '[ "$1" != --version ] || echo slurm 24.11.5; [ "$2" != config ] || echo "%s"' % config}
     for name in slurm_beside.COMMANDS:
         program = slurm_beside.DIR / "bin" / name
         program.unlink()
