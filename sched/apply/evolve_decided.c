@@ -7,6 +7,7 @@
 
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
+#include "sched/job/changed.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/evolve_service.h"
 #include "sched/node/freeze.h"
@@ -41,6 +42,47 @@
 #include "sched/state/rows_job.h"
 #include "sched/state/tally.h"
 #include "sched/state/work.h"
+
+/* ---- jobs that have changed since the basis ---- */
+
+struct outdated {
+	const struct sch_state *st;
+	uint64_t basis;
+	struct mu_map preemptors; /* by sch__plan_group: those whose preemptions are void, and so their starts and claims */
+	bool is_met;		  /* the decision has a void part */
+};
+
+static bool is_outdated(struct outdated *outdated, uint32_t id)
+{
+	const struct sch_job *j = sch__job(outdated->st, id);
+
+	if (!j)
+		return false;
+	bool has_void_preemption = mu_map_get_u64(&outdated->preemptors, sch__plan_group(j));
+
+	if (!has_void_preemption && !sch__job_changed_since(outdated->st, j, outdated->basis))
+		return false;
+	outdated->is_met = true;
+	return true;
+}
+
+/* Nobody is preempted for a job that has been held or cancelled, or that would still lack one of its victims. */
+static void find_void_preemptions(struct outdated *outdated, const Mu__Decided *d)
+{
+	const struct sch_state *st = outdated->st;
+
+	for (size_t i = 0; i < d->n_preempt && sch__since(st, SCH_LEVEL_CHANGED_JOBS); i++) {
+		const struct sch_job *victim = sch__job(st, d->preempt[i]->job);
+		struct sch_job *by = sch__job(st, d->preempt[i]->by);
+
+		if (!by)
+			continue;
+		bool still_waits = by->state == JOB_PENDING && sch__waits(st, by) && !sch__work_withholds(st, by);
+
+		if (!still_waits || (victim && sch__job_changed_since(st, victim, d->basis)))
+			mu_map_put_u64(&outdated->preemptors, sch__plan_group(by), by);
+	}
+}
 
 /* ---- starts ---- */
 
@@ -297,7 +339,7 @@ static void begin_now(struct sch_ev *ev, struct begin *b, int64_t moment)
 	st->cluster->het_backfilled += j->run->backfilled && j->het_count;
 }
 
-static void start(struct sch_ev *ev, const Mu__Start *s, int64_t decided_usec)
+static void start(struct sch_ev *ev, const Mu__Start *s, int64_t decided_usec, struct outdated *outdated)
 {
 	const struct sch_state *st = ev->st;
 	const struct sch_job *first = sch__job(st, s->job);
@@ -305,7 +347,7 @@ static void start(struct sch_ev *ev, const Mu__Start *s, int64_t decided_usec)
 	uint32_t size = first ? sch__het_size(first) : 0;
 	struct begins group = {.ev = ev, .several = size > 1, .extra.arena = ev->arena}, *g = &group;
 	g->v = mu_arena_alloc(ev->arena, (size + 1) * sizeof(g->v[0]));
-	bool ok = first && !first->het_offset && s->n_with + 1 == size;
+	bool ok = first && !first->het_offset && s->n_with + 1 == size && !is_outdated(outdated, s->job);
 	if (ok && g->several)
 		sch__overlay_init(&g->rooms, st, ev->arena);
 	for (uint32_t k = 0; k < size && ok; k++) {
@@ -490,30 +532,37 @@ int sch__evolve_decided(struct sch_ev *ev)
 	}
 	uint64_t wake = ev->st->wake_pos, starts_void = c->starts_void, change = c->change_pos;
 	int64_t limits = c->limits_usec;
+	struct outdated outdated = {.st = ev->st, .basis = d->basis};
+	find_void_preemptions(&outdated, d);
 	for (size_t i = 0; i < d->n_lost; i++)
 		lost(ev, d->lost[i]);
 	if (d->n_lost)
 		sch__freeze_review(ev);
 	for (size_t i = 0; i < d->n_stop; i++)
-		stop(ev, d->stop[i]);
+		if (!is_outdated(&outdated, d->stop[i]->job))
+			stop(ev, d->stop[i]);
 	for (size_t i = 0; i < d->n_preempt; i++)
-		sch__preempted(ev, d->preempt[i]);
+		if (!is_outdated(&outdated, d->preempt[i]->by))
+			sch__preempted(ev, d->preempt[i]);
 	for (size_t i = 0; i < d->n_idle_gpus; i++)
 		sch__idle_gpus_decided(ev, d->idle_gpus[i]);
 	/* A start is held to what a partition may have of a node; who goes on needs only its own CPUs. */
 	for (size_t i = 0; i < d->n_start; i++)
-		start(ev, d->start[i], d->now_usec);
+		start(ev, d->start[i], d->now_usec, &outdated);
 	for (size_t i = 0; i < d->n_resume; i++)
 		resume(ev, d->resume[i]);
 	for (size_t i = 0; i < d->n_borrowers; i++)
 		mark_above_quota(ev->st, sch__job(ev->st, d->borrowers[i]));
 	bool moved = false;
 	for (size_t i = 0; i < d->n_reason; i++)
-		moved = reason(ev, d->reason[i]) || moved;
+		if (!is_outdated(&outdated, d->reason[i]->job))
+			moved = reason(ev, d->reason[i]) || moved;
 	for (size_t i = 0; i < d->n_plan; i++)
-		moved = plan(ev, d->plan[i]) || moved;
+		if (!is_outdated(&outdated, d->plan[i]->job))
+			moved = plan(ev, d->plan[i]) || moved;
 	for (size_t i = 0; i < d->n_reason; i++) {
-		if (d->reason[i]->qos && sch__since(ev->st, SCH_LEVEL_QOS_CHOICE)) {
+		if (d->reason[i]->qos && sch__since(ev->st, SCH_LEVEL_QOS_CHOICE) &&
+		    !is_outdated(&outdated, d->reason[i]->job)) {
 			move_to_qos(ev, d->reason[i]);
 			moved = true;
 		}
@@ -521,8 +570,11 @@ int sch__evolve_decided(struct sch_ev *ev)
 	bool changes_runs = d->n_start || d->n_stop || d->n_preempt || d->n_resume || d->n_lost;
 	for (size_t i = 0; i < d->n_service; i++)
 		changes_runs = sch__service_decided(ev, d->service[i]) || changes_runs;
+	mu_map_clear(&outdated.preemptors);
 	hand_over(ev, d);
-	if (moved) {
+	if (outdated.is_met) {
+		sch__wake(ev->st);
+	} else if (moved) {
 		sch__wake(ev->st);
 		if (!changes_runs)
 			limit_self_wakes(ev->st, d, wake);

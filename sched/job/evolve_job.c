@@ -9,6 +9,7 @@
 #include "sched/job/service_request.h"
 #include "sched/job/state_changes.h"
 #include "sched/policy/account_change.h"
+#include "sched/job/changed.h"
 #include "sched/job/depend.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
@@ -617,6 +618,7 @@ uint32_t sch__job_priority_again(const struct sch_state *st, struct sch_job *j, 
 /* SPEC, J's own with another nice value, and the priority that follows. */
 void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec)
 {
+	sch__job_note_change(ev, j);
 	sch__job_swap_spec(ev->st, j, spec);
 	sch__job_rank(ev, j, sch__job_priority_again(ev->st, j, spec), false);
 }

@@ -1,6 +1,7 @@
 /* sched/job/evolve_update.c: scontrol update JobId=: which fields of a job may change when, and by whom. The
  * rules are a table by field; a field without a row may change while the job waits, and
  * update_scope.c decides what is then checked. */
+#include "sched/job/changed.h"
 #include "sched/job/depend.h"
 #include "sched/job/depend_cycle.h"
 #include "proto/base/min_max.h"
@@ -679,6 +680,7 @@ static void note_granted_limit(const struct sch_ev *ev, struct sch_job *j, const
 static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 {
 	sch__touch(ev->st, &j->rec);
+	sch__job_note_change(ev, j);
 	note_granted_limit(ev, j, c);
 	if (j->state == JOB_PENDING) {
 		if ((c->resolved || c->spec.has_begin_usec) && !ev->author->operator_)

@@ -216,6 +216,7 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	SCH_SET(row, has_canceller, j->has_canceller);
 	SCH_SET(row, end_state, j->end_state);
 	SCH_SET(row, submit_pos, j->submit_pos);
+	SCH_SET(row, changed_pos, sch__rare(j)->changed_pos);
 	SCH_SET(row, id_cycle, j->id_cycle);
 	SCH_SET(row, id_offset, j->id_offset);
 	SCH_SET(row, run_base, j->run_base);
@@ -506,6 +507,8 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	j->has_canceller = row->has_canceller;
 	j->end_state = (uint8_t)row->end_state;
 	j->submit_pos = row->submit_pos;
+	if (row->changed_pos)
+		sch__rare_own(st, j)->changed_pos = row->changed_pos;
 	j->id_cycle = row->id_cycle;
 	j->id_offset = row->id_offset;
 	j->run_base = row->run_base;

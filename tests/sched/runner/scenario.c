@@ -917,6 +917,7 @@ static const struct {
     {"tick", act_tick, false},
     {"slices", act_slices, false},
     {"decide", act_decide, false},
+    {"race", act_race, false},
     {"leader", act_leader, false},
     {"extend", act_extend, true},
     {"heard", act_heard, false},

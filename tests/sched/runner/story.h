@@ -44,6 +44,8 @@ Mu__Author *story_author(struct story *s, char **word);
 Mu__Event *story_event(struct story *s, Mu__Event__KindCase kind);
 bool story_ask(struct story *s, Mu__Event *e);
 uint32_t story_job(struct story *s, const char *name); /* 12, or of 12_3 the id of its own; 0: none */
+/* race_words.c */
+bool act_race(struct story *s, char **word);
 /* work_words.c */
 bool act_slices(struct story *s, char **word);
 /* As story_ask. The event must have the same effect on a controller that has just restarted. */
