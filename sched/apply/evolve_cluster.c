@@ -6,6 +6,7 @@
 #include "proto/config/topology.h"
 #include "proto/schema/fields.h"
 #include "sched/apply/fence.h"
+#include "sched/apply/gpu_identity.h"
 #include "sched/apply/keep_partitions.h"
 #include "sched/apply/node_labels.h"
 #include "sched/apply/removed.h"
@@ -409,6 +410,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 		set_part(st, c->partition[i], (uint32_t)i);
 	sch__parts_order(st);
 	sch__rank_all(st);
+	sch__gpu_drains_follow_all(ev);
 	sch__policy(st);
 	recount(st, changed, 1);
 	if (st->accounts.quotas && (changed.requeue || changed.tres)) /* These decide how jobs count. */
@@ -962,6 +964,7 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 		add_extra_keys(ev->st, l->extra_keys);
 	if (had_compat_core_spec && sch__since(ev->st, SCH_LEVEL_NO_COMPAT_OPTIONS))
 		end_compat_core_spec(ev->st);
+	sch__gpu_drains_follow_all(ev);
 	sch__released_faults_end(ev, old_level, sch__job_settle);
 	sch__pass_restart(ev->st);
 	if (other_rules)

@@ -3,6 +3,7 @@
  * or its fencing. */
 #include "proto/config/conf_fields.h"
 #include "proto/config/line_keys.h"
+#include "sched/apply/gpu_identity.h"
 #include "sched/apply/gpu_update.h"
 #include "sched/apply/node_labels.h"
 #include "sched/fault/abandoned.h"
@@ -371,6 +372,7 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	sch__inventory_set(ev->st, n, said);
 	sch__policy_node(ev->st, n, 1);
 	sch__node_class(ev->st, n);
+	sch__gpu_drains_follow(ev, n);
 	part_cpus(ev->st, n, cpus);
 	registered_state(ev, n, rebooted && !expected && !n->row->replaced, invalid_reason(ev, n, r));
 	SCH_SET(n->row, replaced, false);

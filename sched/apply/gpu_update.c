@@ -2,6 +2,7 @@
 #include "sched/apply/gpu_update.h"
 
 #include "proto/value/gpu_drain.h"
+#include "sched/apply/gpu_identity.h"
 #include "sched/node/transition.h"
 #include "sched/state/gpu_drain.h"
 
@@ -42,6 +43,7 @@ static void update_node(struct sch_ev *ev, struct sch_node *n, const struct mu_b
 	}
 	sch__gpu_drains_set(n, list, count);
 	sch__node_changed(ev->st, n);
+	sch__gpu_drains_follow(ev, n);
 }
 
 int sch__evolve_gpu_update(struct sch_ev *ev)

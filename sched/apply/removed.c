@@ -58,10 +58,12 @@ static Mu__NodeRow *kept_part(const Mu__NodeRow *row, struct mu_arena *arena)
 	kept.set_hostname = row->set_hostname;
 	kept.gpu_drain = row->gpu_drain;
 	kept.n_gpu_drain = row->n_gpu_drain;
+	kept.absent_gpu_drain = row->absent_gpu_drain;
+	kept.n_absent_gpu_drain = row->n_absent_gpu_drain;
 	bool has_notes = kept.comment || kept.extra || kept.instance_id || kept.instance_type ||
 			 kept.set_addr || kept.set_hostname;
 
-	if (!kept.flags && !down && !has_notes && !kept.n_gpu_drain)
+	if (!kept.flags && !down && !has_notes && !kept.n_gpu_drain && !kept.n_absent_gpu_drain)
 		return NULL;
 	return mu_arena_dup(arena, &kept, sizeof kept);
 }
@@ -195,7 +197,9 @@ void sch__removed_restore(struct sch_ev *ev, struct sch_returning returning)
 		if (n->row->base_state == NODE_FUTURE) /* It stands for a host that is yet to come. */
 			continue;
 		restore_node(ev, n->row, returning.node[i]);
-		sch__gpu_drains_set(n, returning.node[i]->gpu_drain, returning.node[i]->n_gpu_drain);
+		sch__gpu_drains_replace(n, returning.node[i]->gpu_drain, returning.node[i]->n_gpu_drain,
+					returning.node[i]->absent_gpu_drain,
+					returning.node[i]->n_absent_gpu_drain);
 		sch__node_moments_index(ev->st, n);
 	}
 }

@@ -54,7 +54,7 @@ void sch__show_drained_gpus(struct sch_node *n)
 	sch__unhide_gpus(&n->room, n, &idle);
 }
 
-void sch__gpu_drains_set(struct sch_node *n, Mu__GpuDrain *const *drain, size_t count)
+static Mu__GpuDrain **copy_list(Mu__GpuDrain *const *drain, size_t count)
 {
 	Mu__GpuDrain **list = count ? calloc(count, sizeof(void *)) : NULL;
 
@@ -62,12 +62,33 @@ void sch__gpu_drains_set(struct sch_node *n, Mu__GpuDrain *const *drain, size_t 
 		abort();
 	for (size_t i = 0; i < count; i++)
 		list[i] = sch__copy_message(&drain[i]->base);
+	return list;
+}
+
+static void free_list(Mu__GpuDrain **list, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		mu__gpu_drain__free_unpacked(list[i], NULL);
+	free((void *)list);
+}
+
+void sch__gpu_drains_replace(struct sch_node *n, Mu__GpuDrain *const *drain, size_t count,
+			     Mu__GpuDrain *const *absent, size_t absent_count)
+{
+	Mu__GpuDrain **list = copy_list(drain, count), **absent_list = copy_list(absent, absent_count);
+
 	sch__show_drained_gpus(n);
-	for (size_t i = 0; i < n->row->n_gpu_drain; i++)
-		mu__gpu_drain__free_unpacked(n->row->gpu_drain[i], NULL);
-	free((void *)n->row->gpu_drain);
+	free_list(n->row->gpu_drain, n->row->n_gpu_drain);
+	free_list(n->row->absent_gpu_drain, n->row->n_absent_gpu_drain);
 	n->row->gpu_drain = list;
 	n->row->n_gpu_drain = count;
+	n->row->absent_gpu_drain = absent_list;
+	n->row->n_absent_gpu_drain = absent_count;
+}
+
+void sch__gpu_drains_set(struct sch_node *n, Mu__GpuDrain *const *drain, size_t count)
+{
+	sch__gpu_drains_replace(n, drain, count, n->row->absent_gpu_drain, n->row->n_absent_gpu_drain);
 }
 
 bool sch__job_has_drained_gpu(const struct sch_job *job)

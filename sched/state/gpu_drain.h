@@ -13,6 +13,9 @@ uint64_t sch__held_units(const struct sch_node *n, uint32_t entry, struct mu_bit
 void sch__show_drained_gpus(struct sch_node *n);
 /* Replaces the drains of N by copies of the COUNT in DRAIN, which may be its own. The caller then indexes N. */
 void sch__gpu_drains_set(struct sch_node *n, Mu__GpuDrain *const *drain, size_t count);
+/* The same, together with the drains of cards that have left N (sched/apply/gpu_identity.h). */
+void sch__gpu_drains_replace(struct sch_node *n, Mu__GpuDrain *const *drain, size_t count,
+			     Mu__GpuDrain *const *absent, size_t absent_count);
 
 /* Whether JOB holds a drained GPU, whole or in shares. */
 bool sch__job_has_drained_gpu(const struct sch_job *job);

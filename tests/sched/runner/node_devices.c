@@ -19,6 +19,7 @@ Mu__GresHave **story_devices(struct story *s, const Mu__NodeRow *row, char **wor
 	uint32_t count = (uint32_t)have->count, group = (uint32_t)number(word, "group", count);
 	uint32_t cores = row->sockets * row->cores_per_socket, share = cores * group / count;
 	const char *fault = story_value(word, "fault");
+	const char *cards = story_value(word, "cards");
 	memcpy(list, row->gres, row->n_gres * sizeof(*list));
 	list[0] = have;
 	have->unit = mu_arena_alloc(&s->arena, count * sizeof(*have->unit));
@@ -29,6 +30,8 @@ Mu__GresHave **story_devices(struct story *s, const Mu__NodeRow *row, char **wor
 		mu__gres_unit__init(u);
 		have->file[i] = mu_arena_printf(&s->arena, "/dev/nvidia%u", i);
 		u->uuid = mu_arena_printf(&s->arena, "GPU-%u", i);
+		if (cards && strlen(cards) > 2 * (size_t)i)
+			u->uuid = mu_arena_printf(&s->arena, "GPU-%c", cards[2 * (size_t)i]);
 		u->cores =
 		    mu_arena_printf(&s->arena, "%u-%u", i / group * share, i / group * share + share - 1);
 		u->n_link = count;
@@ -41,4 +44,17 @@ Mu__GresHave **story_devices(struct story *s, const Mu__NodeRow *row, char **wor
 			u->fault = mu_arena_strdup(&s->arena, strchr(fault, ':') + 1);
 	}
 	return list;
+}
+
+void story_keep_last_gpus(Mu__NodeConf *node, uint64_t count)
+{
+	if (!node->n_gres || count > node->gres[0]->count)
+		return;
+	Mu__GresConf *gpus = node->gres[0];
+
+	if (gpus->n_file) {
+		gpus->file += gpus->n_file - count;
+		gpus->n_file = count;
+	}
+	gpus->count = count;
 }

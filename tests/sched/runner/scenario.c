@@ -358,6 +358,8 @@ static bool act_reconfigure(struct story *s, char **word)
 	for (size_t i = 0; set->config && i < set->config->n_node; i++)
 		SET(set->config->node[i], real_memory_mib,
 		    number(word, "mem", set->config->node[i]->real_memory_mib));
+	for (size_t i = 0; set->config && story_value(word, "gpus") && i < set->config->n_node; i++)
+		story_keep_last_gpus(set->config->node[i], number(word, "gpus", 0));
 	if (story_value(word, "file")) {
 		set->file = mu_arena_alloc(&s->arena, sizeof(Mu__ConfFile *));
 		set->file[set->n_file++] = mu_arena_alloc(&s->arena, sizeof(Mu__ConfFile));

@@ -65,6 +65,8 @@ bool act_enroll(struct story *s, char **word);
 bool act_import(struct story *s, char **word);
 /* node_devices.c */
 Mu__GresHave **story_devices(struct story *s, const Mu__NodeRow *row, char **word);
+/* Leaves COUNT devices of the first gres of NODE. */
+void story_keep_last_gpus(Mu__NodeConf *node, uint64_t count);
 /* power_words.c */
 bool act_power(struct story *s, char **word);
 void story_power_update(struct story *s, Mu__NodeUpdate *u, char **word);
