@@ -78,6 +78,8 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'recurring/crontab_edit.c', 'recurring/crontab_file.c', 'recurring/crontab_install.c', 'recurring/scrontab.c',
     'recurring/strigger.c',
     'sacctmgr/import_accounts.c',
+    'import/protection.c', 'import/sync.c', 'import/sync_commands.c', 'import/sync_history.c', 'import/sync_plan.c', 'import/sync_read.c',
+    'import/sync_records.c', 'import/sync_requests.c', 'move/marks.c',
     'step/libraries.c', 'step/sattach.c', 'step/sbcast.c', 'step/srun.c', 'step/srun_binding.c', 'step/srun_files.c', 'step/srun_het.c',
     'step/sbcast_tree.c', 'step/srun_inherit.c',
     'step/srun_exclude.c', 'step/srun_io.c', 'step/srun_part.c', 'step/srun_pmi.c', 'step/srun_result.c', 'step/srun_signals.c', 'step/srun_site.c',

@@ -394,6 +394,8 @@ static void one_change(struct back *b, const Mu__AccountsChange *c)
 
 	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_CATALOG)
 		UNDO_CANNOT(b->u, "changes to other clusters, WCKeys, resources and job records are not undone");
+	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_SYNC_MARK)
+		UNDO_CANNOT(b->u, "the marks of records that are shared with Slurm are not undone");
 	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_RENAME)
 		UNDO_CANNOT(b->u, "a user's new name is not undone: use sacctmgr modify user set NewName=");
 	for (enum kind k = QOS; k < KINDS; k++) {

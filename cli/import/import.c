@@ -13,7 +13,9 @@
 #include "cli/import/export_file.h"
 #include "cli/import/filter_trial.h"
 #include "cli/import/pilot.h"
+#include "cli/import/protection.h"
 #include "cli/import/sandbox.h"
+#include "cli/import/sync.h"
 #include "cli/import/upload.h"
 #include "cli/move/move.h"
 #include "cli/move/snapshot.h"
@@ -37,8 +39,8 @@ static const char usage[] =
     "  --return          give the pending jobs back to Slurm\n"
     "  --partition LIST, --account LIST, --user LIST  select the jobs\n"
     "  --from TIME       start of the history to copy (default: now-90days)\n"
-    "  --into DIR        where --pilot writes the configuration, and --return accounts\n"
-    "                    and job records; with files, a trial cluster to import into\n"
+    "  --into DIR        where --pilot writes the configuration, and --return Muster's\n"
+    "                    records; with files, a trial cluster to import into\n"
     "  --conf FILE       the slurm.conf of a new trial cluster; the job_submit.lua\n"
     "                    beside it is run on the imported jobs, with your rights\n"
     "  --accounts FILE   written by: sacctmgr dump CLUSTER file=FILE\n"
@@ -48,6 +50,7 @@ static const char usage[] =
     "  --time-zone ZONE  the zone of dates in --jobs files, such as Europe/Berlin\n"
     "  --export-command  print the sacct command that exports the jobs\n"
     "  --plan, --check   show what would be done, and change nothing\n"
+    "  --max-removals N  let --sync or --return remove up to N accounting records\n"
     "  --skip-bad-lines  warn about bad lines of --jobs and import the others\n"
     "  --slurm-bin DIR   Slurm's commands (default: /usr/bin)\n"
     "  --slurm-conf FILE its configuration (default: /etc/slurm/slurm.conf)\n"
@@ -60,6 +63,8 @@ struct options {
 	size_t job_files;
 	bool check, skip_bad_lines, export_command, help, queue, pilot;
 	struct move move;
+	struct sync_options sync;
+	struct protection protection;
 };
 
 /* Reads the option at WORDS[*AT], and moves *AT to its last word. */
@@ -89,6 +94,7 @@ static int read_option(struct options *o, size_t count, char **words, size_t *at
 		     {"--slurm-bin", .value = &o->move.slurm_bin},
 		     {"--slurm-conf", .value = &o->move.slurm_conf},
 		     {"--accept-ambiguous", .flag = &o->move.accept_ambiguous},
+		     {"--max-removals", .value = &o->sync.max_removals},
 		     {"--skip-bad-lines", .flag = &o->skip_bad_lines},
 		     {"--export-command", .flag = &o->export_command},
 		     {"--help", .flag = &o->help},
@@ -144,6 +150,8 @@ static int check_options(const struct options *o, bool has_source, struct mu_err
 	     "--conf is for a trial cluster: add --into DIR, or omit it to import into this cluster"},
 	    {o->check && (o->into || o->look || o->pilot),
 	     "--plan and --check cannot be combined with --into, --look or --pilot"},
+	    {o->sync.max_removals && !m->without_jobs && !m->back,
+	     "--max-removals is for --sync and --return"},
 	    {o->since && !o->look && !m->without_jobs, "--from is for --look and --sync"},
 	    {!moves && (m->partitions || m->users || (m->accounts && !o->pilot)),
 	     "--partition, --account and --user select the jobs of --queue and --return"},
@@ -237,21 +245,25 @@ static int read_slurm(struct move *m, struct options *o, struct mu_err *err)
 		o->into = mu_arena_printf(&m->cli->arena, "%s/" SANDBOX_OF_LOOK, o->look);
 		o->conf = o->conf ? o->conf : m->slurm_conf;
 	}
+	if (protection_read(m, NULL, &o->protection, err) ||
+	    (!o->look && protection_check(m, &o->protection, err)))
+		return err->code;
+	o->sync.without_coordinators = o->protection.disables_coordinators;
 	if (!m->slurm_has_database)
 		return 0;
-	o->accounts = temporary_file(&m->cli->arena);
-	o->qos = temporary_file(&m->cli->arena);
+	if (o->look) {
+		o->accounts = temporary_file(&m->cli->arena);
+		o->qos = temporary_file(&m->cli->arena);
+	}
 	o->jobs[o->job_files++] = temporary_file(&m->cli->arena);
-	if (!o->accounts || !o->qos || !o->jobs[0])
+	if (!o->jobs[0] || (o->look && (!o->accounts || !o->qos)))
 		return mu_fail(err, MU_EIO, "cannot create a temporary file: %m; set TMPDIR");
 	for (enum export_column i = 0; i < EXPORT_COLUMNS; i++)
 		mu_buf_printf(&columns, "%s%s", i ? "," : "", export_column_name(i));
 	move_report("Reading:  Slurm's accounts, and its jobs since %s", since);
 	progress_begin("Waiting for Slurm's database");
-	int code = move_script(m,
-			       WORDS("import-export", o->look ? "list" : "dump", since, (char *)columns.data,
-				     o->accounts, o->qos, o->jobs[0]),
-			       err);
+	int code = move_script(
+	    m, WORDS("import-export", since, (char *)columns.data, o->jobs[0], o->accounts, o->qos), err);
 
 	progress_end();
 	return code;
@@ -277,8 +289,10 @@ static int import(struct cli *c, struct options *o, struct sandbox *sandbox, str
 
 	if (!code && move.back) {
 		const char *const *words =
-		    WORDS("import-records", o->into, move.slurm_tres, spawn_find("muster", ":", &c->arena));
+		    WORDS("import-records", o->into, spawn_find("muster", ":", &c->arena));
 
+		if (sync_accounts(&move, o->sync, err))
+			return err->code;
 		code = move_run(&move, err);
 		return o->into && move_script(&move, words, err) ? err->code : code;
 	}
@@ -291,6 +305,10 @@ static int import(struct cli *c, struct options *o, struct sandbox *sandbox, str
 		sandbox_discard(c, &(struct sandbox){.dir = o->into, .is_new = true});
 	if (!code && o->into)
 		code = sandbox_open(c, o->into, o->conf, first_usec, sandbox, err);
+	if (!code && o->look)
+		code = sandbox_configure(c, protection_lines(&move, &o->protection), err);
+	if (!code && move.without_jobs)
+		code = sync_accounts(&move, o->sync, err);
 	if (!code && (o->accounts || o->qos))
 		code = mgr_import_accounts(c, o->accounts, o->qos, o->check, err);
 	if (!code && o->job_files)

@@ -15,6 +15,7 @@
 #include "cli/client/message.h"
 #include "cli/client/read_text.h"
 #include "cli/import/differences.h"
+#include "cli/import/protection.h"
 #include "cli/move/move.h"
 #include "log/os/files.h"
 #include "log/os/safe_open.h"
@@ -22,13 +23,14 @@
 
 enum { FILE_BYTES_MAX = 64 << 20, PORT_DISTANCE = 1000 };
 
-/* With these keys, Muster would use Slurm's hosts, ports, files or job IDs, or power off Slurm's nodes. */
+/* With these keys, Muster would use Slurm's hosts, ports, files or job IDs, or power off Slurm's nodes.
+ * PrivateData is replaced by one that includes slurmdbd's. */
 static const char slurm_only_keys[] =
     "SlurmctldHost,SlurmctldAddr,SlurmctldParameters,SlurmctldPrimaryOnProg,SlurmctldPrimaryOffProg,"
     "ControlMachine,ControlAddr,BackupController,BackupAddr,StateSaveLocation,SlurmctldPort,SlurmdPort,"
     "SlurmctldLogFile,SlurmdLogFile,SlurmSchedLogFile,SlurmctldPidFile,SlurmdPidFile,SlurmdSpoolDir,"
     "JobCompType,JobCompLoc,FirstJobId,MaxJobId,SuspendProgram,ResumeProgram,ResumeFailProgram,SuspendTime,"
-    "ResvProlog,ResvEpilog";
+    "ResvProlog,ResvEpilog,PrivateData";
 
 struct pilot_file {
 	const char *name;
@@ -43,6 +45,7 @@ struct pilot {
 	struct mu_arena *arena;
 	const char *slurm_dir;
 	const char *slurm_port, *slurm_parameters; /* SlurmctldPort and SlurmctldParameters */
+	const char *private_data;		   /* of the file, which slurmctld may not have read yet */
 	struct mu_buf text;			   /* of the file that is being derived */
 	struct mu_buf programs;			   /* const char *: names in slurm_dir */
 	struct mu_buf files;			   /* struct pilot_file */
@@ -81,6 +84,8 @@ static void note_setting(struct pilot *p, const struct mu_conf_setting *s)
 		p->slurm_port = s->value;
 	if (strcasecmp(s->key, "SlurmctldParameters") == 0)
 		p->slurm_parameters = s->value;
+	if (strcasecmp(s->key, "PrivateData") == 0)
+		p->private_data = s->value;
 	if (mu_list_has("Prolog,Epilog", s->key) && *s->value && !strchr(s->value, '/'))
 		mu_buf_add(&p->programs, &s->value, sizeof s->value);
 }
@@ -200,6 +205,11 @@ static int add_own_settings(struct pilot *p, struct mu_err *err)
 		      "SlurmdSpoolDir=/var/spool/muster/%%n\n"
 		      "FirstJobId=%u\n",
 		      p->host, p->port, p->port + 1, parameters, p->first_job_id);
+	struct protection protection;
+
+	if (protection_read(p->move, p->private_data, &protection, err))
+		return err->code;
+	mu_buf_str(&p->text, protection_lines(p->move, &protection));
 	return 0;
 }
 

@@ -14,6 +14,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/people.h"
+#include "log/os/files.h"
 #include "log/os/rmtree.h"
 #include "log/os/spawn.h"
 
@@ -97,6 +98,15 @@ int sandbox_open(struct cli *c, const char *dir, const char *conf, int64_t since
 	    (setenv("SLURM_CONF", path_in(c, ret->dir, "muster.conf"), 1) || unsetenv("SLURM_CLUSTERS")))
 		abort();
 	return code;
+}
+
+int sandbox_configure(struct cli *c, const char *lines, struct mu_err *err)
+{
+	if (cli_open(c, err))
+		return err->code;
+	if (files_write(AT_FDCWD, c->conf.path, O_APPEND, 0, lines, strlen(lines)))
+		return mu_fail(err, MU_EIO, "cannot write %s: %s", c->conf.path, strerror(errno));
+	return 0;
 }
 
 int sandbox_claim(struct cli *c, const char *dir, struct mu_err *err)

@@ -15,6 +15,8 @@ struct sandbox {
  * import created. Points this process at it, so C must not have read a configuration yet. */
 int sandbox_open(struct cli *c, const char *dir, const char *conf, int64_t since_usec, struct sandbox *ret,
 		 struct mu_err *err);
+/* Appends LINES to the configuration of the sandbox that this process points at. They act at its next reconfiguration. */
+int sandbox_configure(struct cli *c, const char *lines, struct mu_err *err);
 /* Locks DIR, the directory of --look, until this process ends. It must be new, empty or from an earlier --look. */
 int sandbox_claim(struct cli *c, const char *dir, struct mu_err *err);
 /* Stops and removes a sandbox that is new. */

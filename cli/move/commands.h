@@ -22,7 +22,7 @@ struct move {
 	bool without_jobs;  /* take only licenses, reservations and nodes */
 	bool is_snapshot;   /* the cluster is a sandbox, and Slurm is only read */
 	/* From move_read_config: */
-	const char *slurm_cluster, *slurm_tres;
+	const char *slurm_cluster, *slurm_tres, *slurm_private_data;
 	unsigned slurm_version; /* of its commands: 2405 is 24.05 */
 	const char
 	    *slurm_notices; /* lines that every command prints about slurm.conf, without the command's name */

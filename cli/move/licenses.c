@@ -63,7 +63,7 @@ int move_licenses(struct move *m, struct mu_err *err)
 	char *rest, *cell[COLUMNS];
 	struct mu_err why = {0};
 
-	if (!m->slurm_has_database)
+	if (!m->slurm_has_database || m->without_jobs)
 		return 0;
 	for (enum column i = 0; i < COLUMNS; i++)
 		if (has_column(m, i))

@@ -1,4 +1,4 @@
-/* Copies the remote licenses of Slurm's database. */
+/* Creates the remote licenses that the jobs of a queue or a look may need. A sync copies them with the accounts. */
 #ifndef CLI_MOVE_LICENSES_H
 #define CLI_MOVE_LICENSES_H
 

@@ -53,6 +53,7 @@ int move_read_config(struct move *m, struct mu_err *err)
 		return err->code;
 	m->slurm_cluster = setting(m, config, "ClusterName", "");
 	m->slurm_tres = setting(m, config, "AccountingStorageTRES", "");
+	m->slurm_private_data = setting(m, config, "PrivateData", "");
 	m->slurm_has_database = strstr(setting(m, config, "AccountingStorageType", "slurmdbd"), "slurmdbd");
 	m->slurm_next_id = queue_number(setting(m, config, "NEXT_JOB_ID", ""));
 	m->slurm_max_id = queue_number(setting(m, config, "MaxJobId", ""));

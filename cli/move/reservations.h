@@ -1,4 +1,4 @@
-/* Creates the reservations of Slurm that this cluster lacks, on the same nodes. They also stay in Slurm. */
+/* Copies the reservations of Slurm, on the same nodes. A copy follows its changes there, and is deleted with it. */
 #ifndef CLI_MOVE_RESERVATIONS_H
 #define CLI_MOVE_RESERVATIONS_H
 

@@ -8,6 +8,8 @@
 /* The first release with a feature. A release is a number: 2405 is 24.05. */
 enum {
 	SLURM_SHOWS_LAST_CONSUMED = 2302, /* sacctmgr show resource */
+	SLURM_HAS_ASSOCIATION_COMMENTS = 2302,
+	SLURM_HAS_ACCOUNT_FLAGS = 2405,
 	SLURM_KEEPS_FILE_PATTERNS =
 	    2405, /* squeue does not replace the patterns in the names of output files */
 	SLURM_ENDS_VARIABLES_PLAINLY = 2411 /* sacct --env-vars prints no empty line after them */

@@ -365,8 +365,7 @@ static bool belong_together(const Mu__AccountsChange *first, const Mu__AccountsC
 	       strcmp(user_of_assoc(first), changed_user(second)) == 0;
 }
 
-/* How many changes from FIRST on fit into one request. It can move only one account. */
-static size_t request_size(const struct mgr *m, size_t first)
+size_t mgr_request_size(const struct mgr *m, size_t first)
 {
 	size_t count = 0, bytes = 0, moves = 0;
 
@@ -385,7 +384,7 @@ static size_t request_size(const struct mgr *m, size_t first)
 
 bool mgr_fits_one_request(const struct mgr *m)
 {
-	return request_size(m, 0) == m->changes;
+	return mgr_request_size(m, 0) == m->changes;
 }
 
 static int check_changes(struct mgr *m, size_t first, size_t count, struct mu_err *err)
@@ -423,7 +422,7 @@ static void name_origin(struct mgr *m, size_t first, size_t count, struct mu_err
 
 static int dry_run(struct mgr *m, struct mu_err *err)
 {
-	size_t count = request_size(m, 0);
+	size_t count = mgr_request_size(m, 0);
 	int rc = check_changes(m, 0, count, err);
 
 	if (rc)
@@ -434,7 +433,7 @@ static int dry_run(struct mgr *m, struct mu_err *err)
 static int send_all(struct mgr *m, struct mu_err *err)
 {
 	for (size_t done = 0, count; done < m->changes; done += count) {
-		count = request_size(m, done);
+		count = mgr_request_size(m, done);
 		Mu__AccountsChanged changed = request_of(m, done, count);
 		int rc = account_request_send(m->cli, &changed, err);
 

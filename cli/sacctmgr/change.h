@@ -47,6 +47,8 @@ int mgr_refuse(const struct cli *c, const char *format, ...) __attribute__((form
 /* Prints TEXT instead of the report. */
 int mgr_nothing(struct mgr *m, const char *text);
 
+/* How many changes from FIRST on fit into one request. It can move only one account. */
+size_t mgr_request_size(const struct mgr *m, size_t first);
 /* Whether the changes are made all together or not at all. */
 bool mgr_fits_one_request(const struct mgr *m);
 

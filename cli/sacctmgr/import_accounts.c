@@ -117,7 +117,7 @@ int mgr_import_accounts(struct cli *c, const char *dump, const char *qos_table, 
 
 	m->cli = c;
 	m->args = &none;
-	m->line = "muster import slurm";
+	m->line = MGR_IMPORT_LINE;
 	rc = rc ? rc : mgr_load(m, err);
 	rc = rc ? rc : mgr_read_import(m, dump, qos_table, (const char *)qos_lines.data, &undefined, err);
 	rc = rc ? rc : mgr_send(m, check_only, err);

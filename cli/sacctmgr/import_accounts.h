@@ -4,6 +4,8 @@
 
 #include "cli/client/cli.h"
 
+#define MGR_IMPORT_LINE "muster import slurm" /* names these changes in the list of transactions */
+
 /* Loads DUMP, written by sacctmgr dump, and QOS_TABLE, the output of sacctmgr -P show qos; either may be NULL. Unlike
  * sacctmgr load, it applies them to this cluster whichever they name, and creates the QOS that they only refer to.
  * Both are checked before the first change; with CHECK_ONLY nothing changes. Prints a summary. */

@@ -342,7 +342,7 @@ static int load_assoc(struct loading *l, const char *account, const char *user, 
 		p->parent = l->parent->row->account;
 	if (p->parent && old && mgr_below(l->parent, old))
 		return mu_fail(err, MU_EINVAL, "account %s cannot move below %s, which lies below it", account, p->parent);
-	int rc = mgr_assoc_settings(m, p, NULL, false, err);
+	int rc = mgr_assoc_settings(m, p, l->clean || l->undefined_qos ? NULL : old, false, err);
 
 	if (!rc)
 		mu_map_put_u64(&l->named, (uintptr_t)mgr_put_assoc(m, l->cluster, p), l);

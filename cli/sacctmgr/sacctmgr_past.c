@@ -108,6 +108,8 @@ static void put_transaction(struct listing *l, const Mu__Moment *act)
 	if (!event || event->kind_case != MU__EVENT__KIND_ACCOUNTS_CHANGED || act->code)
 		return;
 	const char *what = action(event->accounts_changed, &where);
+	if (!*what) /* the marks of a sync with Slurm */
+		return;
 	const char *id = mu_arena_printf(&l->m->cli->arena, "%llu", (unsigned long long)act->pos);
 	struct cli_mgr_cell cell = {.text = {[T_TIME] = when,
 					     [T_ACTION] = what,

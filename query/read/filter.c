@@ -143,6 +143,8 @@ static bool show_catalog_row(struct answer *a, void *row)
 	Mu__CatalogRow *r = row;
 	bool is_other_user = r->member && !query_is_caller(&a->rights, r->member->user);
 
+	if (r->sync_mark || a->query->sync_marks)
+		return r->sync_mark && a->query->sync_marks && a->rights.caller.operator;
 	if (r->job || (is_other_user && answer_hides(a, VIEW_PRIVATE_USERS)))
 		return false;
 	if (is_other_user && a->rights.hides_wckeys)

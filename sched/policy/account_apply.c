@@ -352,6 +352,9 @@ static void apply(struct sch_ev *ev, const Mu__AccountsChange *c, struct changed
 	case MU__ACCOUNTS_CHANGE__KIND_CATALOG:
 		sch__catalog_apply(ev, c->catalog);
 		break;
+	case MU__ACCOUNTS_CHANGE__KIND_SYNC_MARK:
+		sch__sync_mark_apply(ev, c->sync_mark);
+		break;
 	case MU__ACCOUNTS_CHANGE__KIND_RENAME:
 		sch__catalog_rename_user(ev, c->rename);
 		rename_user(ev->st, c->rename);

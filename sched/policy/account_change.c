@@ -613,6 +613,8 @@ static int check_change(struct outlook *o, const Mu__AccountsChanged *all, const
 		return check_qos(o, c->qos);
 	case MU__ACCOUNTS_CHANGE__KIND_REMOVE:
 		return check_remove(o, c->remove);
+	case MU__ACCOUNTS_CHANGE__KIND_SYNC_MARK:
+		return sch__sync_mark_check(o->st, o->author, c->sync_mark, o->err);
 	default:
 		return mu_fail_cause(o->err, MU_EINVAL, MU_CAUSE_UNKNOWN_CHANGE, "A change of a kind that this version does not know");
 	}

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "proto/base/hash.h"
 #include "sched/policy/account_rows.h"
 #include "sched/record/intern.h"
 #include "sched/state/account.h"
@@ -443,6 +444,37 @@ void sch__catalog_apply(struct sch_ev *ev, const Mu__CatalogChange *c)
 	} else {
 		put_job(ev, &blank, c->job);
 	}
+}
+
+int sch__sync_mark_check(const struct sch_state *st, const Mu__Author *author, const Mu__SyncMark *mark,
+			 struct mu_err *err)
+{
+	if (sch__admin_level(st, author) < 2)
+		return mu_fail(err, MU_EPERM, "%s", mu_strerror(MU_EPERM));
+	if (!mark->name || mu__sync_mark__get_packed_size(mark) > TEXT_BYTES_MAX)
+		return mu_fail(err, MU_EINVAL,
+			       "The mark of a shared record needs a name, and takes at most %d bytes",
+			       TEXT_BYTES_MAX);
+	if (!mark->remove && st->accounts.catalog.count >= SCH_CATALOG_ROWS_MAX)
+		return mu_fail(err, MU_ELIMIT, "The accounting catalog has at most %d records",
+			       SCH_CATALOG_ROWS_MAX);
+	return 0;
+}
+
+void sch__sync_mark_apply(struct sch_ev *ev, const Mu__SyncMark *mark)
+{
+	Mu__CatalogRow row = MU__CATALOG_ROW__INIT;
+	char digits[2 * MU_HASH_BYTES + 1];
+	struct mu_hash hash;
+
+	mu_hash_bytes(mark->name, strlen(mark->name), &hash);
+	mu_hash_print(&hash, digits);
+	row.key = mu_arena_printf(ev->arena, "s/%s", digits);
+	row.sync_mark = (Mu__SyncMark *)mark;
+	if (!mark->remove)
+		replace_row(ev->st, &row);
+	else if (find(ev->st, row.key))
+		drop(ev->st, find(ev->st, row.key));
 }
 
 void sch__catalog_rename_user(struct sch_ev *ev, const Mu__UserRename *r)

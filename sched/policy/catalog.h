@@ -1,6 +1,6 @@
 /* The catalog: accounting records outside this cluster's association tree (CatalogRow in proto/schema/account.proto).
  * It holds other clusters with their associations, which are stored but not enforced, users' WCKeys, shared
- * licenses, and edits of job records on their way to the query database. It exists from SCH_LEVEL_CATALOG. */
+ * licenses, the marks of a sync with Slurm, and edits of job records on their way to the query database. It exists from SCH_LEVEL_CATALOG. */
 #ifndef SCHED_POLICY_CATALOG_H
 #define SCHED_POLICY_CATALOG_H
 
@@ -19,6 +19,11 @@ const Mu__AssocRow *sch__catalog_assoc(const struct sch_state *st, const char *c
 				       struct mu_arena *arena);
 const Mu__MemberRecord *sch__catalog_member(const struct sch_state *st, const char *cluster, const char *user,
 					    struct mu_arena *arena);
+
+int sch__sync_mark_check(const struct sch_state *st, const Mu__Author *author, const Mu__SyncMark *mark,
+			 struct mu_err *err);
+/* MARK has passed sch__sync_mark_check. */
+void sch__sync_mark_apply(struct sch_ev *ev, const Mu__SyncMark *mark);
 
 /* C has passed sch__catalog_check. */
 void sch__catalog_apply(struct sch_ev *ev, const Mu__CatalogChange *c);

@@ -86,6 +86,9 @@ class Recorded:
         (DIR / "slurm.conf").write_text((DIR / "slurm.conf").read_text().replace(old, new))
         self.do("scontrol reconfigure")
 
+    def configure_database(self, lines):
+        """Restarts slurmdbd with these further lines in its file."""
+
 
 class Real(Recorded):
     def __init__(self, root):
@@ -129,6 +132,11 @@ class Real(Recorded):
     def stop(self, line):
         self.daemons[line].terminate()
         self.daemons.pop(line).wait()
+
+    def configure_database(self, lines):
+        self.stop("/usr/sbin/slurmdbd -D")
+        local.write(str(DIR / "slurmdbd.conf"), SLURMDBD_CONF + lines, 0o600)
+        self.launch("/usr/sbin/slurmdbd -D", 6819)
 
     def start(self):
         local.write(str(DIR / "slurmdbd.conf"), SLURMDBD_CONF, 0o600)

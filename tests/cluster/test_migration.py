@@ -56,13 +56,14 @@ def look(t, slurm):
     slurm.do("scontrol create reservation=course Users=%s StartTime=2090-01-01 Duration=60 Nodes=n2" % USER)
     s.submit("sbatch -W job\n" + QUEUE, 12)
     slurm.do("scontrol update NodeName=n3 State=drain Reason='bad fan'; sleep 2")
+    slurm.configure_database("PrivateData=events\nPurgeStepAfter=2\n")
     s.move("--look", WORK, user=USER).refused("was not made by --look")
     with contextlib.ExitStack() as stack:
         out = s.move("--look", LOOK, user=USER).ok().out
         stack.callback(in_look, s, "muster fork stop %s/sandbox" % LOOK)
         check("4 running and 6 pending jobs copied, 0 left out" in out, "the report: %s", out)
         calls = [call for call in slurm.calls() if not call.endswith("%x")]  # Before 24.05, excluded nodes take one more.
-        equal(len(calls), 11, "the calls of the refusal and the look")
+        equal(len(calls), 12, "the calls of the refusal and the look")
         equal([call for call in slurm.calls() if not re.match(r"(\w+ show|sacct|squeue|sinfo) ", call)], [], "calls that may write")
         running = "TZ=UTC squeue -h -t R -S i -o %i/%N/%C/%u"
         equal(in_look(s, running).out.split(), [row + USER for row in ("2/n1/1/", "3/n[1-2]/4/", "4_1/n3/2/", "4_2/n3/2/")], "what runs")
@@ -72,6 +73,8 @@ def look(t, slurm):
                          "sacctmgr -nP show assoc account=lab,sub format=User,QOS,GrpTRES").out.splitlines(),
               ["n3:bad fan", "COMPLETED", "Dependency", "JobHeldUser", "|high,normal|cpu=90", "|high,normal|", USER + "|normal|"],
               "the copy")
+        equal(in_look(s, "scontrol show config | awk '/^(PrivateData|MusterKeepSteps) / {print $3}'").out.split(), ["3months", "events"],
+              "the sandbox's retention and privacy")
         check_estimates(s, out)
         slurm.do("scancel 9")
         slurm.before("sacct -aDp", "false")
@@ -149,13 +152,10 @@ def check_files(s):
                   "modify account sub set GrpTRES=gres/gpu:test=1 MaxTRES=mem=2G,gres/gpu=1 fairshare=parent"):
         s.words("sacctmgr", "-i", *words.split())
     s.move("--return", "--into", WORK / "back").ok()
-    equal(sorted(re.findall(r": (\w+)=", (WORK / "back/omitted.txt").read_text())), ["Description", "GrpTRES", "IdleGpuTime", "QuotaTRES"],
-          "the omitted settings")
+    check("QuotaTRES=" in (WORK / "back/muster-accounts.cfg").read_text(), "the dump lacks what Slurm cannot hold")
     seconds = sum(map(int, s.words("sacct", "-anXP", "-S2000-01-01", "-o", "CPUTimeRAW")))
     check("|%s|cpu|%d\n" % (USER, seconds) in (WORK / "back/usage.txt").read_text(), "the usage lacks %d CPU seconds", seconds)
     equal((WORK / "back/jobs.txt").read_text().count("|COMPLETED|"), 4, "completed jobs in the records")
-    for _ in range(2):
-        s.slurm.do("sed 's,%s/bin,/usr/bin,' back/qos.sh | sh; sacctmgr -i load back/accounts.cfg" % DIR)
     for command in ("sacctmgr -nP show qos all,high format=Name,Priority,Preempt,GraceTime,PreemptExemptTime,MaxWall,Flags,MaxJobsPU",
                     "sacctmgr -nP show assoc account=lab,sub format=Account,User,ParentName,Share,QOS,MaxWall,MaxTRES"):
         s.slurm.expect(command, *s.words(*command.split()))
@@ -230,6 +230,8 @@ def slurm_for_pilot():
     slurm_beside.local.write(str(DIR / "bin/scontrol"),
                              '#!/bin/sh\n[ "$1" != --version ] || exec echo slurm 24.11.5\n'
                              'echo "\nClusterName = site\nMaxJobId = 99999\nNEXT_JOB_ID = 7"\n', 0o755)
+    (DIR / "bin/sacctmgr").unlink()
+    slurm_beside.local.write(str(DIR / "bin/sacctmgr"), '#!/bin/sh\necho "SlurmDBD configuration:\nPrivateData = none"\n', 0o755)
     return slurm
 
 

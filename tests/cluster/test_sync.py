@@ -1,0 +1,241 @@
+"""Accounts follow their source, from Slurm to Muster and back, and data comes with the rules that protect it."""
+import os
+import pathlib
+import random
+import re
+
+import slurm_beside
+from harness import USER, check, equal, test
+from slurm_beside import WORK
+from test_migration import record
+from test_move import Site
+
+LIMITS = "GrpJobs,GrpSubmit,GrpWall,GrpTRES,GrpTRESMins,GrpTRESRunMins,GrpJobsAccrue," \
+         "MaxTRES,MaxTRESPerNode,MaxTRESMins,MaxWall,MinPrioThres"
+# With inherited values, unlike the listings that the import reads.
+LISTINGS = ("association format=Account,User,Partition,ParentName,Share,Priority,QOS,DefaultQOS,MaxJobs,MaxSubmit,Comment," + LIMITS,
+            "qos format=Name,Description,Priority,GraceTime,Preempt,PreemptMode,PreemptExemptTime,Flags,UsageFactor,LimitFactor,"
+            "UsageThres,MaxJobsPU,MaxSubmitPA,MaxTRESPU,MaxTRESPA,MinTRES," + LIMITS,
+            "account withcoord format=Account,Description,Organization,Coordinators,Flags",
+            "user format=User,AdminLevel,DefaultAccount,DefaultWCKey",
+            "wckey format=User,WCKey",
+            "resource withclusters format=Name,Server,Count,Allowed,Flags,Description")
+SHOW = "; ".join("sacctmgr -nP show %s | sed 's/^/%s /'" % (listing, listing.split()[0]) for listing in LISTINGS)
+
+
+class Sides(Site):
+    def __init__(self, t, slurm):
+        super().__init__(t, slurm, spare=False)
+        self.cluster = self.words("sacctmgr", "-nP", "show", "cluster", "format=Cluster")[0]
+
+    def in_muster(self, script):
+        return self.c.run("sh", "-ec", script).ok().out
+
+    def change_slurm(self, *commands):
+        self.slurm.do("; ".join("sacctmgr -i " + command for command in commands))
+
+    def change_muster(self, *commands):
+        self.in_muster("; ".join("sacctmgr -i " + command for command in commands))
+
+    def show(self, listing):
+        return sorted(self.in_muster("sacctmgr -nP show " + listing).splitlines())
+
+    def configure(self, line):
+        with open(os.path.join(self.c.dir, "muster.conf"), "a") as conf:
+            conf.write(line + "\n")
+        self.words("scontrol", "reconfigure")
+
+
+def difference(result):
+    return sorted(re.findall(r"^(?:Add|Change|Remove|Keep|Not done:) .*", result.out, re.M))
+
+
+def check_rights_go(s):
+    s.change_slurm("add qos high,low priority=5", "add account lab grptres=cpu=90,mem=1536 qos=normal,high", "add account old",
+                   "add user ada account=lab adminlevel=admin wckey=k1,k2", "add user bob,%s account=lab,old" % USER,
+                   "add coordinator account=lab names=bob", "add resource name=lic server=s count=9 type=license cluster=site allowed=50")
+    s.slurm.do("for r in course gone; do scontrol create reservation=$r Users=root,%s StartTime=2090-01-01 Duration=60 Nodes=n2 "
+               "Flags=overlap,magnetic; done" % USER)
+    s.move("--sync").ok()
+    equal(s.show("user ada format=AdminLevel,DefaultWCKey") + s.show("assoc account=lab user= format=GrpTRES"),
+          ["Administrator|k1", "cpu=90,mem=1.50G"], "the first copy")
+    s.change_muster("add account own", "add user cy account=own,lab", "add coordinator account=lab names=cy",
+                    "modify account lab set QuotaTRES=gres/gpu=2", "modify qos high set Flags=AllowServices IdleGpuTime=30")
+    job = s.c.sbatch("-H", "-A", "old", "job", user=USER, cwd=WORK)
+    s.change_slurm("modify user ada set adminlevel=none", "modify account lab set grptres=cpu=-1", "delete user bob", "delete qos low",
+                   "modify qos high set flags=nodecay priority=-1", "delete account old", "delete user ada wckey=k2", "delete resource lic")
+    s.slurm.do("scontrol delete reservation=gone; scontrol update reservation=course Users=root Flags-=magnetic")
+    before = s.in_muster(SHOW)
+    equal(difference(s.move("--sync", "--plan").ok()),
+          sorted(["Change user ada: AdminLevel Administrator -> None", "Change account lab: GrpTRES/cpu 90 -> (none)",
+                  "Change qos high: Priority 5 -> 0; Flags (none) -> NoDecay", "Remove user bob", "Remove qos low", "Remove account old",
+                  "Remove association of bob in lab", "Remove association of bob in old", "Remove association of %s in old" % USER,
+                  "Remove coordinator bob of lab", "Remove wckey k2 of ada", "Remove license lic@s"]), "the plan")
+    s.move("--sync", "--max-removals=8").refused("nothing was changed", "--max-removals 9")
+    equal(s.in_muster(SHOW), before, "the records after a plan and a refusal")
+    out = s.move("--sync").refused("attention").out
+    check("Not done: Remove association of %s in old: Job(s) active" % USER in out, "the report: %s", out)
+    equal(s.show("assoc account=old format=User,GrpSubmit"), [USER + "|0", "|"], "an association that has a job")
+    s.words("scancel", job)
+    equal(difference(s.move("--sync").ok()), ["Remove account old", "Remove association of %s in old" % USER], "the rest")
+    equal(s.show("user format=User,AdminLevel"), sorted(["ada|None", "cy|None", USER + "|None", "root|Administrator"]), "the users")
+    equal(s.show("account lab,own withcoord format=Account,Coordinators") + s.show("assoc account=lab user= format=GrpTRES,QuotaTRES") +
+          s.show("qos high,low format=Priority,Flags,IdleGpuTime") + s.show("wckey format=WCKey") + s.show("resource"),
+          ["lab|cy", "own|", "mem=1.50G|gres/gpu=2", "0|NoDecay,AllowServices|00:30:00", "k1"], "what stays")
+    shown = s.in_muster("scontrol show reservation")
+    check(" Users=root " in shown and "MAGNETIC" not in shown and "=gone" not in shown, "the reservations: %s", shown)
+
+
+def check_return(s):
+    s.change_slurm("modify user ada,%s set adminlevel=operator" % USER, "add user dee,eve account=lab")
+    s.move("--sync").ok()
+    s.change_muster("modify user ada set adminlevel=none", "delete user dee", "modify account lab set grptres=mem=-1")
+    s.change_slurm("modify user %s set adminlevel=none" % USER, "delete user eve", "add user new account=lab",
+                   "modify account lab set maxjobs=3")
+    planned = difference(s.move("--return", "--plan").ok())
+    equal([line for line in planned if not line.startswith("Add")],
+          ["Change account lab: GrpTRES/mem 1536 -> (none)", "Change user ada: AdminLevel Operator -> None",
+           "Remove association of dee in lab", "Remove user dee"], "the plan of the return")
+    equal(difference(s.move("--return").ok()), planned, "the return")
+    s.slurm.expect("sacctmgr -nP show user format=User,AdminLevel; sacctmgr -nP show assoc account=lab user= format=GrpTRES,MaxJobs",
+                   "ada|None", "cy|None", "new|None", USER + "|None", "root|Administrator", "|3")
+    equal(difference(s.move("--return").ok()), [], "a second return")
+
+
+def check_brake(s):
+    s.move("--sync").ok()
+    before = s.in_muster(SHOW)
+    s.slurm.before("show association .*ParentName", "false")
+    s.move("--sync").refused("injected failure")
+    s.change_slurm("delete user ada,cy,new," + USER, "delete account lab,own")
+    count = re.search(r"--max-removals (\d+)", s.move("--sync").refused("nothing was changed").err)[1]
+    equal(s.in_muster(SHOW), before, "the records after the brake")
+    s.move("--sync", "--max-removals", count).ok()
+    equal(s.show("assoc format=Account,User"), ["root|", "root|root"], "the records after a confirmed removal")
+
+
+def check_protection(t, s):
+    def derived(name):
+        s.move("--pilot", "--into", pathlib.Path(t.dir, name)).ok()
+        s.c.run("musterd", "-t", "-f", pathlib.Path(t.dir, name, "muster.conf")).ok()
+        return re.findall(r"^(?:PrivateData|MusterKeep).*", pathlib.Path(t.dir, name, "muster.conf").read_text(), re.M)
+
+    s.slurm.configure("ReturnToService", "PrivateData=nodes\nReturnToService")
+    s.slurm.configure_database("PrivateData=jobs,usage\nPurgeJobAfter=12\nPurgeStepAfter=2days\nPurgeTXNAfter=6\nArchiveTXN=yes\n")
+    equal(derived("usage-stays"), ["PrivateData=jobs,nodes,usage", "MusterKeepEvents=13months", "MusterKeepScripts=13months",
+                                   "MusterKeepSteps=3days"], "the settings if Slurm keeps the usage")
+    s.slurm.configure_database("PrivateData=jobs\nPurgeJobAfter=12\nPurgeEventAfter=30\nPurgeUsageAfter=24\nDisableCoordDBD=yes\n")
+    equal(derived("usage-goes")[3:], ["MusterKeepJobs=25months", "MusterKeepNodes=31months"], "the settings if Slurm purges it")
+    s.change_slurm("add account secret", "add user spy account=secret", "add coordinator account=secret names=spy")
+    s.move("--sync").refused("set PrivateData=jobs,nodes in")
+    equal(s.show("account secret"), [], "what a refused sync has copied")
+    s.configure("PrivateData=all")
+    s.move("--sync").ok()
+    equal(s.show("account secret withcoord format=Account,Coordinators"), ["secret|"], "coordinators who have no rights in Slurm")
+
+
+def sync_and_return(t, slurm):
+    s = Sides(t, slurm)
+    check_rights_go(s)
+    check_return(s)
+    check_brake(s)
+    check_protection(t, s)
+
+
+@test(sizes="ci full", seconds=240, prolog=False, build="plain")
+def test_sync_recorded(t):
+    with slurm_beside.recorded("sync") as slurm:
+        sync_and_return(t, slurm)
+
+
+@test(sizes="full", seconds=400, prolog=False, build="plain")
+def test_move_real_sync(t):
+    with slurm_beside.real() as slurm:
+        sync_and_return(t, slurm)
+    record("sync")
+
+
+def random_change(rng, shown, cluster):
+    """A command for sacctmgr, which may refuse it. It is about a record in SHOWN, or a new one."""
+    def rows(kind):
+        return [line.split(" ", 1)[1].split("|") for line in shown if line.startswith(kind + " ")]
+
+    def either(*values):
+        return rng.choice(values)
+
+    def limit(*more):
+        count, wall = either(-1, 0, rng.randint(1, 50)), either(-1, 90, "2-00:00:00")
+        tres = either("cpu=%d" % count, "mem=%s" % either(-1, 1500, 1536, "2G"), "gres/gpu=%d" % count, "node=%d,cpu=8" % count)
+        return either("GrpJobs=%d" % count, "GrpSubmitJobs=%d" % count, "GrpJobsAccrue=%d" % count, "MinPrioThresh=%d" % count,
+                      "Priority=%d" % count, "MaxWall=%s" % wall, "GrpWall=%s" % wall,
+                      *[name + "=" + tres for name in ("GrpTRES", "MaxTRES", "MaxTRESPerNode", "GrpTRESRunMins")],
+                      *[pattern.format(count=count, tres=tres) for pattern in more])
+
+    def setting():
+        return either(limit("MaxJobs={count}", "MaxSubmitJobs={count}"), limit(), "Fairshare=%s" % either(1, 7, "parent"),
+                      "QOS=normal," + qos, "QOS+=" + qos, "QOS-=" + qos, "QOS=", "DefaultQOS=%s" % either(qos, "normal", -1),
+                      "Comment=%s" % either("", "'a note'"))
+
+    qos, other_qos = (rng.choice(rows("qos"))[0] for _ in range(2))
+    account, other = (rng.choice(rows("account"))[0] for _ in range(2))
+    member = rng.choice([row for row in rows("association") if row[1] not in ("", "root")] or [["a0", "u0", ""]])
+    user, place = member[1], "where name=%s account=%s partition=%s" % (member[1], member[0], member[2])
+    number = rng.randrange(8)
+    qos_setting = either(limit("MaxJobsPerUser={count}", "MaxSubmitJobsPerAccount={count}", "MaxTRESPerUser={tres}",
+                               "MinTRESPerJob={tres}"),
+                         "Flags%s=%s" % (either("", "+", "-"), either("DenyOnLimit", "NoDecay")), "GraceTime=%d" % either(-1, 70),
+                         "Preempt%s=%s" % (either("", "+", "-"), other_qos), "PreemptMode=" + either("cluster", "requeue"),
+                         "UsageFactor=%s" % either(-1, 0.5), "LimitFactor=%s" % either(-1, 2), "UsageThreshold=%s" % either(-1, 0.25),
+                         "PreemptExemptTime=%s" % either(-1, "00:05:00"), "Description='tier %d'" % number)
+    choices = {
+        "add qos q%d %s" % (number % 5, limit()): 3, "delete qos q%d" % (number % 5): 1.5, "modify qos %s set %s" % (qos, qos_setting): 6,
+        "add account a%d parent=%s %s" % (number, account, setting()): 6, "delete account a%d" % number: 2,
+        "modify account %s set %s" % (account, setting()): 8, "modify account %s set parent=%s" % (account, other): 3,
+        "modify account %s set %s" % (account, either("Description='no. %d'" % number, "Organization=o%d" % number,
+                                                      "Flags=UsersAreCoords", "Flags=NoUsersAreCoords")): 3,
+        "add user u%d account=%s %s" % (number, account, either("", "", "partition=debug", setting())): 8,
+        "delete user " + user: 1.5, "delete user " + place: 2, "modify user %s set %s" % (place, setting()): 8,
+        "modify user %s set AdminLevel=%s" % (user, either("None", "Operator", "Admin")): 3,
+        "modify user %s set DefaultAccount=%s" % (user, member[0]): 2,
+        "%s coordinator account=%s names=%s" % (either("add", "add", "delete"), account, user): 4,
+        "%s user %s wckey=k%d" % (either("add", "add", "delete"), user, number % 3): 3,
+        "modify user %s set DefaultWCKey=k%d" % (user, number % 3): 2,
+        either("add resource name=lic%d server=s count=10 type=license cluster=%s allowed=50" % (number % 2, cluster),
+               "modify resource name=lic%d server=s set count=%d" % (number % 2, 10 + number),
+               "delete resource name=lic%d" % (number % 2)): 3}
+    return rng.choices(list(choices), list(choices.values()))[0]
+
+
+def random_changes(t, is_return):
+    """SYNC_CHANGES and SYNC_SEED set the count and the seed."""
+    count, seed = int(os.environ.get("SYNC_CHANGES", 200)), int(os.environ.get("SYNC_SEED", random.randrange(10 ** 6)))
+    rng = random.Random(seed)
+    print("SYNC_SEED=%d" % seed)
+    with slurm_beside.real() as slurm:
+        s = Sides(t, slurm)
+        source, target = (s.in_muster, slurm.do) if is_return else (slurm.do, s.in_muster)
+        s.move("--sync").ok()
+        shown, done = sorted(source(SHOW).splitlines()), []
+        while len(done) < count:
+            command = random_change(rng, shown, s.cluster if is_return else "site")
+            if re.match("modify account root set (parent=|QOS=$)", command):  # Slurm hangs on the first, and refuses the second.
+                continue
+            after = sorted(source("sacctmgr -i %s >/dev/null 2>&1 || exit 0; %s" % (command, SHOW)).splitlines())
+            if not after or after == shown:
+                continue
+            shown = after
+            done.append(command)
+            result = s.move("--return" if is_return else "--sync", "--max-removals=1000")
+            unequal = set(shown) ^ set(target(SHOW).splitlines())
+            check(not unequal and not result.code, "with SYNC_SEED=%d, after\n%s\n%s%sthe source has %s, and the copy %s", seed,
+                  "\n".join(done), result.out, result.err, sorted(unequal & set(shown)), sorted(unequal - set(shown)))
+
+
+@test(sizes="full", seconds=1800, prolog=False, build="plain")
+def test_move_real_random_sync(t):
+    random_changes(t, is_return=False)
+
+
+@test(sizes="full", seconds=1800, prolog=False, build="plain")
+def test_move_real_random_return(t):
+    random_changes(t, is_return=True)
