@@ -56,7 +56,7 @@ sched_src = files(
     'select/awake.c', 'select/blocks.c', 'select/choose.c', 'select/company.c', 'select/filter.c',
     'select/gpu_select.c', 'select/gpu_types.c', 'select/gres_totals.c', 'select/license_gaps.c', 'select/need.c',
     'select/place.c', 'select/share_timeline.c', 'select/sockets.c', 'select/timeline.c',
-    'select/line_search.c', 'select/pack.c', 'select/timeline_update.c', 'select/veil.c',
+    'select/line_search.c', 'select/pack.c', 'select/timeline_update.c', 'select/veil.c', 'select/weights.c',
     'state/access.c', 'state/account.c', 'state/array.c', 'state/cluster.c', 'state/demand.c', 'state/depend_index.c', 'state/digest.c',
     'state/errand_index.c', 'state/fairshare.c', 'state/het_lookup.c', 'state/job_ids.c',
     'state/inventory.c', 'state/licence.c', 'state/partition.c', 'state/plan.c', 'state/precedence.c', 'state/queue.c',

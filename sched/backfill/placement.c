@@ -477,7 +477,7 @@ static bool fits_longest(struct sch_cycle *c, const struct sch_scope *scope, str
 	return fits(c, scope, p, least, max_nodes);
 }
 
-/* The same, on fewer nodes if a quota asks for that, or if the job names a range and any limit does. */
+/* The same, on fewer nodes if a limit or quota asks for that. Those may have a higher weight. */
 static bool fits_within_limits(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
 {
 	const struct sch_shape *shape = p->job->shape;
@@ -485,8 +485,7 @@ static bool fits_within_limits(struct sch_cycle *c, const struct sch_scope *scop
 
 	if (!fits_longest(c, scope, p, 0))
 		return false;
-	if (!p->reason || p->count <= shape->nodes_min || p->job->het_count ||
-	    (!shape->nodes_max && !sch__is_quota_reason(p->reason)))
+	if (!p->reason || p->count <= shape->nodes_min || p->job->het_count)
 		return true;
 	for (uint32_t low = shape->nodes_min, over = p->count; low < over;) {
 		uint32_t middle = low + (over - low) / 2;

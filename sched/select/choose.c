@@ -1,7 +1,8 @@
-/* sched/select/choose.c: which nodes a job gets, of those with room. By default the first ones in order of weight
- * and configuration that do, the roomiest where the first would be too many; the emptiest, the evenest,
- * neighbours, or those below the fewest switches where the job or the configuration says so. Nothing here
- * depends on time or on other jobs: only on what the overlay says is taken. */
+/* sched/select/choose.c: which nodes a job gets, of those with room. By default the first ones in order of
+ * configuration that do, the roomiest where the first would be too many; the emptiest, the evenest,
+ * neighbours, or those below the fewest switches where the job or the configuration says so. Weights limit the
+ * candidates of each of these ways (weights.h). Nothing here depends on time or on other jobs: only on what the
+ * overlay says is taken. */
 #include "sched/gres/gpu_index.h"
 #include "sched/select/blocks.h"
 #include "sched/select/awake.h"
@@ -12,6 +13,7 @@
 #include "sched/select/gres_totals.h"
 #include "sched/select/pack.h"
 #include "sched/select/place.h"
+#include "sched/select/weights.h"
 #include "sched/needs/features.h"
 #include "sched/record/state.h"
 #include "sched/state/suspects.h"
@@ -29,6 +31,9 @@ struct search {
 	uint32_t count, fixed; /* fixed: the first ones that cannot be given up */
 	uint32_t passed;       /* nodes that were told by their CPUs alone */
 	uint64_t tasks, gpus;
+	bool constrained;     /* --constraint applies */
+	uint32_t first_below; /* it takes the candidates below this rank before it chooses others */
+	bool is_lightest;     /* no lighter node could hold the job */
 };
 
 static uint32_t least(uint32_t a, uint32_t b)
@@ -94,6 +99,12 @@ static int by_rank(const void *a, const void *b)
 {
 	const struct sch_pick *x = a, *y = b;
 	return x->node->rank < y->node->rank ? -1 : x->node->rank > y->node->rank;
+}
+
+static int by_configuration(const void *a, const void *b)
+{
+	const struct sch_pick *x = a, *y = b;
+	return x->node->order < y->node->order ? -1 : x->node->order > y->node->order;
 }
 
 /* ---- adding up ---- */
@@ -223,6 +234,16 @@ static bool take_groups(struct search *c, const char *expr, const struct sch_fea
 			return false;
 	}
 	return true;
+}
+
+/* The nodes of lower weights, until they suffice. */
+static void take_lighter(struct search *c)
+{
+	for (uint32_t r = mu_bits_next(c->candidates, 0); r < c->first_below && !done(c) && c->count < c->goal.max;
+	     r = mu_bits_next(c->candidates, r + 1))
+		if (!taken(c, r))
+			take(c, r);
+	c->fixed = c->count;
 }
 
 /* ---- the ways of choosing ---- */
@@ -572,11 +593,16 @@ static bool last(struct search *c)
 
 /* ---- all together ---- */
 
+/* The lightest nodes are filled first, but a job lists its nodes in the order of the configuration. */
 static bool deal_out(struct search *c)
 {
 	qsort(c->pick, c->count, sizeof(c->pick[0]), by_rank);
-	return sch__divide(&(struct sch_division){c->need, c->o, c->goal, .pick = c->pick, .count = c->count}) &&
-	       sch__totals_divide(c->need->shape, c->pick, c->count);
+	if (!sch__divide(&(struct sch_division){c->need, c->o, c->goal, .pick = c->pick, .count = c->count}) ||
+	    !sch__totals_divide(c->need->shape, c->pick, c->count))
+		return false;
+	if (c->count > 1 && sch__node_weight(c->pick[0].node) != sch__node_weight(c->pick[c->count - 1].node))
+		qsort(c->pick, c->count, sizeof(c->pick[0]), by_configuration);
+	return true;
 }
 
 /* Moves a job that has its nodes to better ones. Always true. */
@@ -611,7 +637,7 @@ static bool prefer_replaces_constraint(const struct sch_need *need)
 	return need->shape->prefer && need->shape->features && sch__need_since(need, SCH_LEVEL_PREFER_REPLACES);
 }
 
-static bool fill(struct search *c, bool constrained, uint32_t *hint)
+static bool fill(struct search *c, uint32_t *hint)
 {
 	const struct sch_shape *s = c->need->shape;
 	if (s->contiguous)
@@ -620,13 +646,15 @@ static bool fill(struct search *c, bool constrained, uint32_t *hint)
 		return false;
 	if (s->batch && (!take_leader(c) || c->count > c->goal.max))
 		return false;
-	if (constrained && s->feature_kind.groups &&
+	if (c->constrained && s->feature_kind.groups &&
 	    (!take_groups(c, s->features->text, &s->feature_kind) || c->count > c->goal.max))
 		return false;
 	if (s->gpu_type_count && !take_gpu_types(c))
 		return false;
 	if (s->total_count && !c->need->totals_follow_tasks && !take_totals(c))
 		return false;
+	if (c->first_below)
+		take_lighter(c);
 	if (c->need->segment || (c->need->by_blocks && c->goal.max > 1 && (s->spread || c->need->emptiest)))
 		return in_blocks(c);
 	if (s->spread)
@@ -637,14 +665,54 @@ static bool fill(struct search *c, bool constrained, uint32_t *hint)
 	    c->o->st->config.serial_at_end)
 		return last(c);
 	if (!c->fixed && c->goal.min <= 1 && c->goal.want <= 1) {
-		if ((!hint || *hint != UINT32_MAX) && alone(c, hint))
+		if ((!hint || *hint != UINT32_MAX) && alone(c, hint)) {
+			c->is_lightest = c->goal.max == 1;
 			return pack(c);
+		}
 		if ((c->goal.tasks == 1 && c->goal.gpus <= 1) || c->goal.max == 1)
 			return false;
 	}
 	if (c->need->by_blocks)
 		return in_blocks(c) && pack(c);
 	return (c->need->topology->switch_count ? few_switches(c) : first_fit(c)) && pack(c);
+}
+
+/* Returns the number of nodes, or 0. */
+static uint32_t search_once(struct search *c, uint32_t *hint)
+{
+	bool found = fill(c, hint) && deal_out(c) && (!c->need->shape->batch || put_leader_first(c));
+
+	return found ? c->count : 0;
+}
+
+/* ARG is a search that has not begun. */
+static uint32_t search_again(void *arg, const struct mu_bits *some, uint32_t first_below)
+{
+	struct search c = *(const struct search *)arg;
+
+	c.candidates = some;
+	c.first_below = first_below;
+	return search_once(&c, NULL);
+}
+
+/* Most searches fail, and one among all candidates shows that. */
+static uint32_t search_by_weight(struct search *fresh, uint32_t *hint)
+{
+	struct search all = *fresh;
+	uint32_t count = search_once(&all, hint);
+
+	if (!count || all.is_lightest)
+		return count;
+	struct sch_weight_search lighter = {.st = fresh->o->st,
+					    .candidates = fresh->candidates,
+					    .required = fresh->required,
+					    .steps = fresh->steps,
+					    .pick = fresh->pick,
+					    .enough = least(count, fresh->goal.want),
+					    .choose = search_again,
+					    .arg = fresh};
+
+	return sch__choose_lightest(&lighter, count);
 }
 
 /* The candidates that have the CHOICE-th of the features of which all nodes must have the same. */
@@ -689,16 +757,14 @@ static uint32_t search_among(const struct sch_need *need, const struct sch_overl
 				   .pick = ret};
 		struct mu_bits some = {0};
 		bool replaces = prefer_replaces_constraint(need);
-		bool constrained = s->features && !(replaces && k < each);
-		if (constrained && (choices || replaces)) {
+		c.constrained = s->features && !(replaces && k < each);
+		if (c.constrained && (choices || replaces)) {
 			narrow(&c, s->features->text, choices ? i : SCH_ANY_CHOICE, &some);
 			c.candidates = &some;
 		}
 		if (k < each)
 			prefer(&c, &some);
-		if (fill(&c, constrained, choices || s->prefer ? NULL : hint) && deal_out(&c) &&
-		    (!s->batch || put_leader_first(&c)))
-			count = c.count;
+		count = search_by_weight(&c, choices || s->prefer ? NULL : hint);
 		mu_bits_free(&some);
 	}
 	for (uint32_t i = 0; i < count && need->tasks_per_gpu && s->job_gpus; i++)
@@ -733,7 +799,7 @@ static void island(const struct sch_topology *t, uint32_t top, const struct mu_b
 	}
 }
 
-/* Nodes that reach each other: of the first island that gives as many as wanted, else of that with most. */
+/* Nodes that reach each other: of the island that gives most of those that are wanted, and then the lightest. */
 static uint32_t choose(const struct sch_need *need, const struct sch_overlay *o,
 		       const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
 		       uint64_t *steps, struct sch_pick *ret)
@@ -744,15 +810,19 @@ static uint32_t choose(const struct sch_need *need, const struct sch_overlay *o,
 	if (count <= 1 || !t->islands)
 		return count;
 	struct mu_bits best = {0};
-	for (uint32_t top = 0; top <= t->switch_count && most < goal_of(need).want; top++) {
+	uint32_t want = goal_of(need).want, best_weight = UINT32_MAX;
+	uint32_t lowest_weight = sch__node_weight(st->by_rank[mu_bits_next(candidates, 0)]);
+	for (uint32_t top = 0; top <= t->switch_count && (most < want || best_weight > lowest_weight); top++) {
 		struct mu_bits some = {0};
 		if (top < t->switch_count && t->switches[top].below)
 			continue;
 		island(t, top, candidates, &some);
 		*steps += st->node_count / SCH_PASSED_PER_STEP;
 		count = choose_among(need, o, &some, required, NULL, steps, ret);
-		if (count > most) {
-			most = count;
+		uint32_t wanted = least(count, want), weight = sch__highest_weight(ret, count, required);
+		if (wanted > most || (count && wanted == most && weight < best_weight)) {
+			most = wanted;
+			best_weight = weight;
 			mu_bits_copy(&best, &some);
 		}
 		mu_bits_free(&some);

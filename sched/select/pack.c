@@ -8,6 +8,7 @@
 #include "sched/select/company.h"
 #include "sched/select/gpu_select.h"
 #include "sched/select/timeline.h"
+#include "sched/select/weights.h"
 #include "sched/state/account.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/room.h"
@@ -208,11 +209,6 @@ static struct option rate(const struct sch_packing *request, struct sch_pick off
 }
 
 /* ---- the search ---- */
-
-uint32_t sch__node_weight(const struct sch_node *n)
-{
-	return n->row->conf && n->row->conf->has_weight ? n->row->conf->weight : 1;
-}
 
 static bool offers_enough(const struct sch_packing *request, const struct sch_pick *offer)
 {

@@ -28,7 +28,6 @@ bool sch__pack(const struct sch_packing *request, struct sch_pick *pick, uint32_
 bool sch__pack_losses(const struct sch_packing *request, const struct sch_pick *pick, uint32_t count,
 		      const struct mu_bits *others, enum mu_trace_cause *ret);
 
-uint32_t sch__node_weight(const struct sch_node *n);
 /* False if N now has too few GPUs for any task of NEED. True promises nothing. */
 bool sch__gpus_reach(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n);
 /* NODES without those that the timeline knows to have too few GPUs or shares now. The result is NODES or BUFFER. */

@@ -12,6 +12,7 @@
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/pack.h"
+#include "sched/select/weights.h"
 #include "sched/state/queue.h"
 #include "sched/state/suspects.h"
 
@@ -101,11 +102,6 @@ static void survey_chosen_nodes(struct survey *s)
 
 static struct sch_fact compare_order(const struct survey *s, const struct sch_node *n)
 {
-	uint32_t weight = sch__node_weight(n),
-		 chosen_weight = sch__node_weight(s->c->st->by_rank[s->last_rank]);
-
-	if (weight > chosen_weight)
-		return (struct sch_fact){TRACE_HIGHER_WEIGHT, .value = weight, .chosen_value = chosen_weight};
 	if (s->packing_loss[n->rank])
 		return (struct sch_fact){.cause = s->packing_loss[n->rank]};
 	return (struct sch_fact){.cause = n->rank > s->last_rank ? TRACE_LATER_IN_ORDER : TRACE_NOT_CHOSEN};
@@ -120,11 +116,15 @@ static struct sch_fact why_not_chosen(const struct survey *s, struct sch_node *n
 	    drawback_of(s, n, n->rank < s->last_flawless_rank ? &(struct mu_bits){0} : &s->drawbacks);
 	enum mu_trace_cause rule = s->notes.rule;
 	uint32_t idle_cpus = sch__fit_in(s->need, &s->rooms, n).idle;
+	uint32_t weight = sch__node_weight(n),
+		 chosen_weight = sch__node_weight(s->c->st->by_rank[s->last_rank]);
 
 	if (drawback == TRACE_NOT_PREFERRED)
 		return (struct sch_fact){drawback, .name = s->need->shape->prefer->text};
 	if (drawback)
 		return (struct sch_fact){.cause = drawback};
+	if (weight > chosen_weight)
+		return (struct sch_fact){TRACE_HIGHER_WEIGHT, .value = weight, .chosen_value = chosen_weight};
 	if (rule == TRACE_BY_LEAST_LOAD && idle_cpus < s->fewest_idle_cpus)
 		return (struct sch_fact){TRACE_MORE_LOAD, .value = idle_cpus,
 					 .chosen_value = s->fewest_idle_cpus};

@@ -167,24 +167,36 @@ class Cluster:
         return not ((jobs >= 0 and len(mine) >= jobs) or (cpus >= 0 and sum(r.cpus for r in mine) + job.cpus > cpus) or
                     (most >= 0 and gpus and sum(r.gpus * len(r.got) for r in self.running) + gpus > most))
 
-    def places(self, job):
-        """On CPUs that nobody has, else on those that the fewest have."""
-        return next(filter(None, (self.places_beside(job, most) for most in range(1, self.share + 1))), [])
+    def places(self, job, width=float("inf")):
+        """On at most WIDTH nodes: on CPUs that nobody has, else on those that the fewest have."""
+        return next(filter(None, (self.places_beside(job, most, width) for most in range(1, self.share + 1))), [])
 
-    def places_beside(self, job, most):
-        """The first node that takes it whole, else as many of the first ones as it needs. Light nodes come first."""
-        nodes = sorted(self.nodes, key=lambda n: n.weight)  # Stable: then as configured.
-        for node in nodes:
-            if node.tasks(job, most) >= job.cpus:
-                return [(node, job.cpus)]
-        found = []
-        for node in nodes:
-            if node.tasks(job, most):
-                found.append((node, node.tasks(job, most)))
-            if sum(tasks for _, tasks in found) >= job.cpus:
+    @staticmethod
+    def choose(job, taken, offers, width):
+        """After those TAKEN: the first of OFFERS that holds the job alone, else the first ones, else the roomiest."""
+        whole = [offer for offer in offers if offer[1] >= job.cpus]
+        if whole and not taken:
+            return whole[:1]
+        for order in offers, sorted(offers, key=lambda offer: -offer[1]):
+            found = list(taken)
+            for offer in order:
+                if sum(tasks for _, tasks in found) < job.cpus:
+                    found.append(offer)
+            if sum(tasks for _, tasks in found) >= job.cpus and len(found) <= width:
+                return found
+        return []
+
+    def places_beside(self, job, most, width):
+        """With each further weight: all the lighter nodes and some of that weight, or else any up to that weight."""
+        offers = [(node, node.tasks(job, most)) for node in sorted(self.nodes, key=lambda n: n.weight) if node.tasks(job, most)]
+        for weight in sorted({node.weight for node, _ in offers}):
+            lighter, these = [o for o in offers if o[0].weight < weight], [o for o in offers if o[0].weight == weight]
+            found = self.choose(job, lighter, these, width) or self.choose(job, [], lighter + these, width)
+            if found:
                 break
         else:
             return []
+        found.sort(key=offers.index)
         left, dealt = job.cpus, []
         for i, (node, tasks) in enumerate(found):
             tasks = min(tasks, left - (len(found) - 1 - i))
@@ -208,7 +220,9 @@ class Cluster:
             places = self.places(job)
             if not places:
                 break  # It waits for nodes, and those behind wait for it.
-            if not self.allowed(job, job.gpus * len(places)):
+            while places and not self.allowed(job, job.gpus * len(places)):
+                places = self.places(job, len(places) - 1)
+            if not places:
                 continue
             job.got = [node.take(job, tasks) for node, tasks in places]
             for group in job.group.up():
