@@ -318,8 +318,11 @@ static bool may_reserve(const struct sch_state *st, const struct sch_queue *q, c
 {
 	if (job->tasks && !st->config.bf_max_array)
 		return false;
-	return !st->config.backfill ||
-	       !(sch__job_flag(st, job, QOS_NoReserve) || sch__below_reserve_priority(st, job, q->part));
+	if (!st->config.backfill)
+		return true;
+	if (st->config.bf_part_reserve && q->plans_ahead >= st->config.bf_part_reserve)
+		return false;
+	return !sch__job_flag(st, job, QOS_NoReserve) && !sch__below_reserve_priority(st, job, q->part);
 }
 
 static bool policy_plans(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)

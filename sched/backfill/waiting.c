@@ -5,6 +5,7 @@
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
+#include "sched/policy/limit.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 
@@ -45,7 +46,8 @@ void sch__wait_for_nodes(struct sch_cycle *c, const struct sch_job *job, const s
 	bool by_name =
 	    names_nodes(request) && mu_bits_count(&request->required) >= request->need.shape->nodes_min;
 
-	if (!c->st->config.backfill && sch__is_too_young_to_plan(c, job))
+	if (!c->st->config.backfill &&
+	    (sch__is_too_young_to_plan(c, job) || sch__below_reserve_priority(c->st, job, q->part)))
 		return;
 	/* The jobs behind a new job may now wait for Priority. */
 	if (job->reason == REASON_None && (!q->blocked || by_name || resv))

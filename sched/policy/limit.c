@@ -16,6 +16,7 @@
 #include "sched/state/partition.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
+#include "sched/state/precedence.h"
 #include "sched/state/tally.h"
 
 #define MINUTE_USEC (60 * SCH_USEC)
@@ -734,13 +735,13 @@ int64_t sch__limit_wall(const struct sch_state *st, uint32_t assoc, const char *
 bool sch__below_reserve_priority(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p)
 {
 	struct sch_spot v[SCH_SPOTS];
-	if (!st->accounts.policy.limits)
-		return false;
-	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, NULL, NULL, v);
+	uint32_t n = 0;
+	if (st->accounts.policy.limits)
+		n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, NULL, NULL, v);
 	for (uint32_t i = 0; i < n; i++)
 		if (v[i].caps->plain[SCH_LIMIT_MIN_PRIORITY] >= 0)
-			return j->priority < v[i].caps->plain[SCH_LIMIT_MIN_PRIORITY];
-	return false;
+			return sch__priority_in(st, j, p) < v[i].caps->plain[SCH_LIMIT_MIN_PRIORITY];
+	return st->config.bf_min_priority && sch__priority_in(st, j, p) < st->config.bf_min_priority;
 }
 
 /* ---- time ---- */

@@ -50,7 +50,7 @@ bool sch__limit_counts(const struct sch_state *st, const struct sch_job *j,
 /* The longest that a job without a limit of its own may run by accounts and QOS; -1: no limit. */
 int64_t sch__limit_wall(const struct sch_state *st, uint32_t assoc, const char *qos,
 			const struct sch_part *p);
-/* Whether J's priority is below the MinPrioThreshold that applies to it in P. */
+/* Whether J's priority in P is below the MinPrioThreshold that applies to it, or else below bf_min_prio_reserve. */
 bool sch__below_reserve_priority(const struct sch_state *st, const struct sch_job *j,
 				 const struct sch_part *p);
 void sch__limits_time(struct sch_state *st, int64_t before_usec);

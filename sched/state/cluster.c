@@ -1,6 +1,7 @@
 /* sched/state/cluster.c: nodes and partitions as scheduling sees them: order of preference, bit sets, classes of
  * like nodes, silence. Ranks number the nodes by weight, then configuration order; every bit set over nodes
  * is by rank. */
+#include "proto/base/min_max.h"
 #include "proto/config/conf_fields.h"
 #include "sched/gres/gpu_index.h"
 #include "sched/record/state.h"
@@ -323,6 +324,8 @@ static void scheduler_derive(struct sch_config_rec *r, const Mu__Config *c)
 	r->bf_max_user = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_user(c);
 	r->bf_max_part = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_part(c);
 	r->bf_max_array = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_array_resv(c);
+	r->bf_min_priority = (uint32_t)MU_MIN(mu_conf_SchedulerParameters_bf_min_prio_reserve(c), (int64_t)UINT32_MAX);
+	r->bf_part_reserve = (uint32_t)mu_conf_SchedulerParameters_bf_job_part_count_reserve(c);
 	r->bf_window_usec = mu_conf_SchedulerParameters_bf_window(c) * 60 * SCH_USEC;
 	r->bf_resolution_usec = mu_conf_SchedulerParameters_bf_resolution(c) * SCH_USEC;
 	r->switch_wait_sec = mu_conf_SchedulerParameters_max_switch_wait(c);

@@ -9,7 +9,7 @@ from test_import import UTC, import_jobs, sacct, write
 CONF = """ClusterName=old
 SlurmctldHost=localhost
 JobSubmitPlugins=lua
-SchedulerParameters=bf_continue,bf_min_prio_reserve=9999
+SchedulerParameters=bf_continue,bf_max_job_start=9999
 NodeName=n[1-2] CPUs=8 RealMemory=4096
 PartitionName=main Nodes=ALL Default=YES
 PartitionName=dear Nodes=n2 TRESBillingWeights=CPU=2,Mem=1G
@@ -46,7 +46,7 @@ def test_import_trial_review(t):
 
     try:
         said = import_into()
-        check("bf_min_prio_reserve=9999: every pending job" in said and "bf_continue" not in said, "the settings: %s", said)
+        check("bf_max_job_start=9999: any number of jobs" in said and "bf_continue" not in said, "the settings: %s", said)
         check("not tried" in said and "job_submit.lua: No such file" in said, "without the script: %s", said)
         write(c, "job_submit.lua", FILTER)
         write(c, "limits.lua", "return {main = 1, dear = 2}")
