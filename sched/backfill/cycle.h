@@ -72,6 +72,7 @@ struct sch_job_notes {
 	bool is_replanned;
 	bool is_taken; /* it is stopped, preempted or resumed, and so no candidate for preemption */
 	struct sch_charge *charges;
+	struct sch_kept_cpus *kept_cpus; /* of a suspended job; see resume.h */
 };
 
 /* How far the jobs within quotas have been served; see quota_first.h. All zeros: not at all. */
@@ -79,6 +80,13 @@ struct sch_quota_cursor {
 	enum sch_standing_kind kind; /* SCH_BEYOND_QUOTA: the round is over */
 	uint64_t key;		     /* of the next job in the queue */
 	int64_t begun_usec;	     /* of the round */
+};
+
+/* The jobs that are suspended by preemption; see resume.h. */
+struct sch_suspended {
+	struct mu_map jobs;  /* struct sch_ranked_job, in order: those that the slice has not passed */
+	size_t preemptions;  /* of this slice, how many have been looked at */
+	bool only_keep_cpus; /* none resumes, because the cycle is a preview */
 };
 
 enum { SCH_NOTED_WORDS = 64 };
@@ -100,6 +108,7 @@ struct sch_cycle {
 	struct sch_rank at; /* the tier and key of the job that is being visited, */
 	uint32_t at_queue;  /* and its queue */
 	struct sch_quota_cursor quota_cursor;
+	struct sch_suspended suspended;
 	struct sch_list planned_ahead; /* struct sch_planned_job */
 	struct mu_bits awaited;	       /* nodes that a job ahead waits for */
 	struct mu_bits named;	       /* of those: by jobs that block no partition */

@@ -142,13 +142,13 @@ static bool pass_head(struct sch_cycle *c, struct sch_queue *q, struct sch_new_j
 	return true;
 }
 
-/* Goes through the queues of all partitions together, by tier and then as precedence.c says. Suspended jobs resume at their
- * places in that order. False if the slice has ended first. */
+/* Goes through the queues of all partitions together, by tier and then as precedence.c says. Suspended jobs resume, or keep
+ * their CPUs, at their places in that order. False if the slice has ended first. */
 static bool walk_queues(struct sch_cycle *c, struct sch_new_jobs *new_jobs)
 {
 	static const struct sch_rank behind_all = {.key = UINT64_MAX};
-	struct sch_suspended suspended = sch__list_suspended(c);
 
+	sch__list_suspended(c);
 	c->setup = c->steps; /* The next slice does all that again. */
 	for (struct sch_queue *q; (q = next_queue(c));) {
 		if (c->settled && !new_jobs->left && !new_jobs->retries) {
@@ -159,15 +159,14 @@ static bool walk_queues(struct sch_cycle *c, struct sch_new_jobs *new_jobs)
 			return false;
 		c->at = (struct sch_rank){.key = q->head_key, .tier = q->tier};
 		c->at_queue = (uint32_t)(q - c->queue);
-		if (suspended.count)
-			sch__resume_ahead_of(c, &suspended, &c->at);
+		sch__resume_ahead_of(c, &c->at);
 		q->seen_key = q->head_key;
 		if (!pass_head(c, q, new_jobs))
 			return false;
 		q->passed++;
 		advance(c, q);
 	}
-	sch__resume_ahead_of(c, &suspended, &behind_all);
+	sch__resume_ahead_of(c, &behind_all);
 	return true;
 }
 

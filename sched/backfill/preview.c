@@ -7,6 +7,7 @@
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/quota_preview.h"
+#include "sched/backfill/resume.h"
 #include "sched/backfill/setup.h"
 #include "sched/backfill/visit.h"
 #include "sched/backfill/waiting.h"
@@ -20,6 +21,8 @@ void sch__preview_open(struct sch_cycle *c, const struct sch_state *st, struct m
 	sch__charge_resuming_jobs(c);
 	sch__charge_all_claims(c);
 	sch__find_jobs_left_to_finish(c);
+	sch__list_suspended(c);
+	c->suspended.only_keep_cpus = true;
 }
 
 /* Passes the jobs that are ahead of JOB in Q, as a cycle does with those that have not changed. */
@@ -27,6 +30,7 @@ static void pass_jobs_ahead(struct sch_cycle *c, const struct sch_queue *q, cons
 {
 	c->at = (struct sch_rank){.key = sch__queue_key_in(c->st, job, q->part), .tier = q->tier};
 	c->at_queue = (uint32_t)(q - c->queue);
+	sch__resume_ahead_of(c, &c->at);
 	for (struct sch_queue *other = c->queue; other < c->queue + c->queue_count; other++) {
 		if (!sch__queue_is_open(other) || other->tier < q->tier)
 			continue;

@@ -52,6 +52,7 @@ void sch__cycle_close(struct sch_cycle *c)
 	mu_bits_free(&c->held_for_suspended);
 	mu_bits_free(&c->awaited);
 	mu_bits_free(&c->named);
+	mu_map_clear(&c->suspended.jobs);
 	mu_map_clear(&c->extra.tally);
 	sch__overlay_free(&c->overlay);
 }

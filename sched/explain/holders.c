@@ -1,6 +1,7 @@
 /* sched/explain/holders.c: see holders.h. */
 #include "sched/explain/holders.h"
 
+#include "sched/backfill/resume.h"
 #include "sched/explain/quotas.h"
 #include "sched/select/veil.h"
 #include "sched/state/room.h"
@@ -58,6 +59,8 @@ static void take_out(struct search *s, size_t index, bool out)
 			sch__room_take(room, a->node, a, a->node->room.exclusive);
 		sch__line_lift(c->line, a->node, s->job[index], out);
 	}
+	if (s->is_out[index] != out)
+		sch__lift_kept_cpus(c, s->job[index], out);
 	s->is_out[index] = out;
 }
 

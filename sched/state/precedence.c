@@ -41,6 +41,11 @@ uint64_t sch__queue_key(const struct sch_state *st, const struct sch_job *j)
 	return key_of(st, sch__preempt_rank(st, j), j->priority, submission_order(st, j));
 }
 
+uint64_t sch__first_key_of_rank(const struct sch_state *st, const struct sch_job *j)
+{
+	return key_of(st, sch__preempt_rank(st, j), UINT32_MAX, 0);
+}
+
 uint32_t sch__priority_in(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part)
 {
 	const struct sch_part *first = j->shape->part_count > 1 ? sch__first_part(st, j) : NULL;

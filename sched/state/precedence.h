@@ -9,6 +9,8 @@ enum { SCH_CYCLE_ID_BITS = 26 };  /* once IDs have wrapped, the job's cycle take
 uint32_t sch__preempt_rank(const struct sch_state *st, const struct sch_job *j);
 /* Where J stands, or would stand, in a queue: the smaller, the earlier. And where a pass goes on. */
 uint64_t sch__queue_key(const struct sch_state *st, const struct sch_job *j);
+/* A key ahead of all jobs with the preemption rank of J, and behind those with a higher one. */
+uint64_t sch__first_key_of_rank(const struct sch_state *st, const struct sch_job *j);
 /* J's own priority is that in its first partition. In another it differs by the partition factor's points. */
 uint32_t sch__priority_in(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part);
 /* The key under which J, whose queue_key is current, enters PART's queue. */

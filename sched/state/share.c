@@ -152,6 +152,17 @@ static void taken_for(const struct sch_room *r, const char *part, uint32_t most,
 	mu_bits_or(ret, &r->veil);
 }
 
+void sch__share_free_cpus(const struct sch_state *st, const struct sch_room *r, const struct sch_alloc *a,
+			  struct mu_bits *ret)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits taken = {0};
+
+	if (a->share)
+		taken_for(r, a->share, sch__share_most_in(st, a->share), &taken);
+	mu_bits_copy(ret, &a->cpu);
+	mu_bits_andnot(ret, a->share ? &taken : &r->cpu);
+}
+
 bool sch__share_clash(const struct sch_room *r, const struct sch_alloc *a, uint32_t most)
 {
 	struct mu_bits taken = {0};

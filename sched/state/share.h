@@ -33,6 +33,9 @@ void sch__stacks_free(struct sch_room *r);
 const struct sch_stack *sch__stack_of(const struct sch_room *r, const char *part); /* NULL: none */
 /* True where A's CPUs are taken: where it shares, those that MOST others like it have already. */
 bool sch__share_clash(const struct sch_room *r, const struct sch_alloc *a, uint32_t most);
+/* Those of A's CPUs that it could take in R. */
+void sch__share_free_cpus(const struct sch_state *st, const struct sch_room *r, const struct sch_alloc *a,
+			  struct mu_bits *ret);
 
 /* R as NEED sees it: CPUs that it may share are not taken. False: R is as it sees it. RET is to be unseen,
  * and has R's devices. */
