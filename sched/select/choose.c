@@ -33,6 +33,7 @@ struct search {
 	uint64_t tasks, gpus;
 	bool constrained;     /* --constraint applies */
 	uint32_t first_below; /* it takes the candidates below this rank before it chooses others */
+	uint32_t lighter;     /* of the fixed nodes, the last so many were taken for that */
 	bool is_lightest;     /* no lighter node could hold the job */
 };
 
@@ -149,7 +150,9 @@ static bool take(struct search *c, uint32_t rank)
 
 static bool taken(const struct search *c, uint32_t rank)
 {
-	for (uint32_t i = 0; i < c->fixed; i++)
+	if (c->lighter && rank < c->first_below)
+		return true;
+	for (uint32_t i = 0; i < c->fixed - c->lighter; i++)
 		if (c->pick[i].node->rank == rank)
 			return true;
 	return false;
@@ -243,6 +246,7 @@ static void take_lighter(struct search *c)
 	     r = mu_bits_next(c->candidates, r + 1))
 		if (!taken(c, r))
 			take(c, r);
+	c->lighter = c->count - c->fixed;
 	c->fixed = c->count;
 }
 
