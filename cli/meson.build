@@ -71,7 +71,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'import/upload.c', 'import/differences.c', 'import/filter_trial.c', 'import/job_request.c', 'import/pilot.c',
     'move/back.c', 'move/commands.c', 'move/depend.c', 'move/environment.c', 'move/forward.c', 'move/move.c',
     'move/crontabs.c', 'move/licenses.c', 'move/paths.c', 'move/copy.c', 'move/snapshot.c',
-    'doctor/slurm_remains.c',
+    'doctor/reach.c', 'doctor/slurm_remains.c',
     'move/nodes.c', 'move/options.c', 'move/queue.c', 'move/reservations.c', 'move/submission.c',
     'move/queue_table.c', 'move/slurm_version.c',
     'queue/sinfo.c', 'queue/sprio.c', 'queue/sstat.c',

@@ -60,6 +60,7 @@ struct doctor {
 	const Mu__PingReply *members;	 /* NULL if no member of the cluster answered */
 	const Mu__Config *active;	 /* NULL if unknown */
 	const Mu__ConfigRow *active_row; /* set with it */
+	const char *own_cluster;	 /* cli/doctor/reach.c caches how scontrol describes it */
 	bool has_nodes, has_node_keys;
 	const char *completion_error; /* of the cluster row */
 	Mu__NodeRow **node;

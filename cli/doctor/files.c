@@ -213,12 +213,33 @@ static void check_interpreter(struct doctor *d, const char *key, const char *pat
 	}
 }
 
+/* The user who must be able to run P. An ordinary caller stands for all users. */
+static uid_t uid_of_program(const struct doctor *d, const struct program *p)
+{
+	bool is_ordinary = p->user == AS_JOB_USER || (p->user == AS_MAILER && d->slurm_uid == 0);
+
+	if (p->user == AS_ROOT)
+		return 0;
+	if (!is_ordinary)
+		return d->slurm_uid;
+	if (getuid() != 0)
+		return getuid();
+	return DOCTOR_ORDINARY_UID;
+}
+
+static const char *hosts_of_program(const struct program *p)
+{
+	if (p->on_any_host)
+		return "host that runs srun";
+	if (p->user == AS_CONTROLLER)
+		return "controller";
+	return "compute node";
+}
+
 static void check_program(struct doctor *d, const struct program *p, const char *path)
 {
 	const char *key = mu_conf_keys[p->key].name;
-	bool is_ordinary = p->user == AS_JOB_USER || (p->user == AS_MAILER && d->slurm_uid == 0);
-	uid_t uid = p->user == AS_ROOT ? 0 : is_ordinary ? DOCTOR_ORDINARY_UID : d->slurm_uid;
-	int error = child_access_as(is_ordinary && getuid() ? getuid() : uid, path, X_OK, d->arena);
+	int error = child_access_as(uid_of_program(d, p), path, X_OK, d->arena);
 	struct stat st;
 
 	if (error <= 0 && stat(path, &st))
@@ -233,10 +254,7 @@ static void check_program(struct doctor *d, const struct program *p, const char 
 	} else if (error) {
 		report_fault(&d->report, CHECK_PROGRAMS, "%s: %s: %s", key, path, strerror(error));
 		report_fix(&d->report, "install it on every %s, or remove %s from the configuration",
-			   p->on_any_host	      ? "host that runs srun"
-			   : p->user == AS_CONTROLLER ? "controller"
-						      : "compute node",
-			   key);
+			   hosts_of_program(p), key);
 	} else {
 		check_interpreter(d, key, path);
 		doctor_check_slurm_calls(d, key, path);

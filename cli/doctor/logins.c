@@ -71,7 +71,7 @@ static void take_module(struct stack *s, const char *file, bool is_session, cons
 {
 	const char *path = next_word(&rest), *slash = strrchr(path, '/'), *module = slash ? slash + 1 : path;
 
-	doctor_check_slurm_module(s->d, file, path);
+	doctor_check_slurm_module(s->d, file, path, rest);
 	if (strcmp(module, "pam_slurm_adopt.so") == 0) {
 		s->adopt = file;
 		s->systemd = is_session ? NULL : s->systemd;

@@ -1,26 +1,22 @@
-/* See slurm_remains.h. */
+/* See slurm_remains.h.
+ *
+ * Site programs and PAM modules have effects, so they are not run. Their files say which commands and configuration they
+ * would use, and those are asked. */
 #include "cli/doctor/slurm_remains.h"
 
 #include <glob.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/client/conf.h"
-#include "cli/doctor/child.h"
-#include "log/os/files.h"
+#include "cli/doctor/reach.h"
+#include "log/os/nss.h"
 
 #define REMEDY "give the node only Muster's packages, as in migrating-from-slurm.md"
+#define SEPARATORS " \t\"'`;&|<>(){}=:*?["
 
-enum { FILE_BYTES_MAX = 16 << 20, SHELL_LIMIT_MSEC = 5000 };
-
-/* Slurm's commands and PAM modules are linked with its library. This program has that name too, as the text below. */
-static bool is_of_slurm(const char *path)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf file = {0};
-
-	(void)files_read(AT_FDCWD, path, O_NONBLOCK, FILE_BYTES_MAX, &file);
-	return memmem(file.data, file.len, "\0libslurm", sizeof "libslurm") &&
-	       !memmem(file.data, file.len, "muster", strlen("muster"));
-}
+enum { FILE_BYTES_MAX = 16 << 20, FIRST_ORDINARY_UID = 1000 };
 
 /* The first of Slurm's files that matches PATTERN, or NULL. */
 static const char *find_file(struct doctor *d, const char *pattern)
@@ -30,55 +26,125 @@ static const char *find_file(struct doctor *d, const char *pattern)
 
 	(void)glob(pattern, GLOB_BRACE, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc && !path; i++)
-		if (is_of_slurm(found.gl_pathv[i]))
+		if (doctor_is_of_slurm(found.gl_pathv[i]))
 			path = mu_arena_strdup(d->arena, found.gl_pathv[i]);
 	globfree(&found);
 	return path;
 }
 
+/* Profiles often treat root and system accounts differently. So root takes the host's first ordinary user, or else nobody. */
+static const struct passwd *choose_user(struct doctor *d)
+{
+	if (getuid())
+		return nss_user_by_id(getuid(), d->arena);
+	FILE *file = fopen("/etc/passwd", "re");
+	uid_t uid = DOCTOR_ORDINARY_UID;
+
+	for (const struct passwd *user; file && (user = fgetpwent(file));)
+		if (user->pw_uid >= FIRST_ORDINARY_UID && user->pw_uid < uid)
+			uid = user->pw_uid;
+	if (file)
+		(void)fclose(file);
+	return nss_user_by_id(uid, d->arena);
+}
+
 void doctor_check_slurm_commands(struct doctor *d)
 {
-	char *shell[] = {"env", "-i", "bash", "-lc", "printf '\\n%s' \"$(type -P srun)\"", NULL},
-	     *output = NULL;
-	const char *path = find_file(d, "/usr{/local,}/bin/{squeue,scontrol}");
+	const struct passwd *user = choose_user(d);
+	const char *wrong = doctor_find_wrong_reach(d, &(struct reach_probe){0});
 
-	if (path) {
+	if (wrong) {
 		report_fault(&d->report, CHECK_PROGRAMS,
-			     "site programs would run Slurm's %s, which sees none of this node's jobs", path);
+			     "site programs would %s, and see none of this node's jobs", wrong);
 		report_fix(&d->report, REMEDY);
 	}
-	path = child_run_program(shell, SHELL_LIMIT_MSEC, d->arena, &output) ? NULL : strrchr(output, '\n');
-	if (path && is_of_slurm(path + 1)) {
-		report_fault(&d->report, CHECK_LOGINS, "login shells would run Slurm's %s", path + 1);
-		report_fix(&d->report, "take it out of the PATH that /etc/profile sets, or " REMEDY);
+	wrong = user ? doctor_find_wrong_reach(d, &(struct reach_probe){.login = user}) : NULL;
+	if (wrong) {
+		report_fault(&d->report, CHECK_LOGINS, "login shells would %s (tried as %s)", wrong,
+			     user->pw_name);
+		report_fix(&d->report, "take that PATH or SLURM_CONF out of /etc/profile.d and the user's "
+				       "profile, or " REMEDY);
 	}
 }
 
-void doctor_check_slurm_calls(struct doctor *d, const char *key, const char *path)
+/* What WORD, a path in a script, would do wrong. A script names a command itself, or its directory in a variable. */
+static const char *check_command_path(struct doctor *d, const char *word)
+{
+	const char *pattern =
+	    mu_arena_printf(d->arena, "%s{%s/squeue,/bin/squeue}", word, strstr(word, "bin/s") ? "," : "");
+	const char *found = find_file(d, pattern);
+
+	return found ? mu_arena_printf(d->arena, "run Slurm's %s", found) : NULL;
+}
+
+/* What the LINE of a script, or of a file of pam_env(8), would do wrong. Changes the line. */
+static const char *check_line(struct doctor *d, char *line)
+{
+	bool names_conf = false;
+
+	for (const char *word; (word = strsep(&line, SEPARATORS)) && *word != '#';) {
+		const char *wrong = NULL;
+
+		if (strcmp(word, "SLURM_CONF") == 0)
+			names_conf = true;
+		if (word[0] != '/' || !word[1] || strchr(word, '$'))
+			continue;
+		if (names_conf)
+			wrong = doctor_find_wrong_reach(d, &(struct reach_probe){.conf = word});
+		else
+			wrong = check_command_path(d, word);
+		if (wrong)
+			return wrong;
+		names_conf = false;
+	}
+	return NULL;
+}
+
+static void check_file(struct doctor *d, enum doctor_check check, const char *key, const char *path)
 {
 	char *text = NULL;
 	size_t len;
 
 	(void)cli_read_file(path, FILE_BYTES_MAX, d->arena, &text, &len, NULL);
-	for (char *line; (line = strsep(&text, "\n"));)
-		for (const char *word; (word = strsep(&line, " \t\"'`;&|<>(){}=:*?[")) && *word != '#';) {
-			/* A script names the command itself, or its directory in a variable. */
-			const char *pattern = mu_arena_printf(d->arena, "%s{%s/squeue,/bin/squeue}", word,
-							      strstr(word, "bin/s") ? "," : "");
-			const char *found = word[0] == '/' && word[1] ? find_file(d, pattern) : NULL;
+	for (char *line; (line = strsep(&text, "\n"));) {
+		const char *wrong = check_line(d, line);
 
-			if (!found)
-				continue;
-			report_fault(&d->report, CHECK_PROGRAMS, "%s: %s would run Slurm's %s", key, path,
-				     found);
-			report_fix(&d->report, "let it use Muster's commands on this node");
-			return;
-		}
+		if (!wrong)
+			continue;
+		report_fault(&d->report, check, "%s: %s would %s", key, path, wrong);
+		report_fix(&d->report, "let it use Muster's commands on this node, and not set SLURM_CONF");
+		return;
+	}
 }
 
-void doctor_check_slurm_module(struct doctor *d, const char *file, const char *module)
+void doctor_check_slurm_calls(struct doctor *d, const char *key, const char *path)
+{
+	check_file(d, CHECK_PROGRAMS, key, path);
+}
+
+/* The files of pam_env.so, and the program of pam_exec.so, are among its ARGUMENTS. */
+static void check_named_files(struct doctor *d, const char *file, const char *arguments)
+{
+	char *rest = mu_arena_strdup(d->arena, arguments);
+
+	for (const char *word; (word = strsep(&rest, " \t"));) {
+		if (strncmp(word, "envfile=", strlen("envfile=")) == 0 ||
+		    strncmp(word, "conffile=", strlen("conffile=")) == 0)
+			word = strchr(word, '=') + 1;
+		if (*word == '/')
+			check_file(d, CHECK_LOGINS, file, word);
+	}
+}
+
+void doctor_check_slurm_module(struct doctor *d, const char *file, const char *module, const char *arguments)
 {
 	const char *dir = *module == '/' ? "" : "{/usr,}/lib{64,,/*-linux-gnu}/security/";
+	bool sets_environment = strstr(module, "pam_env.so") != NULL;
+
+	if (sets_environment && !strstr(arguments, "envfile="))
+		check_named_files(d, file, "/etc/environment /etc/security/pam_env.conf");
+	if (sets_environment || strstr(module, "pam_exec.so"))
+		check_named_files(d, file, arguments);
 	const char *path =
 	    strstr(module, "slurm") ? find_file(d, mu_arena_printf(d->arena, "%s%s", dir, module)) : NULL;
 
