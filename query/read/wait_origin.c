@@ -173,6 +173,7 @@ static int set_origin(struct story *s, Mu__WaitEvent *event, uint32_t id, Mu__Wa
 
 static int try_action(struct search *search, uint64_t pos, uint32_t index)
 {
+	const Mu__JobRow *job = search->s->why->job;
 	struct logged_event logged;
 	int code = story_read_event(search->s, pos, index, &logged);
 
@@ -186,6 +187,9 @@ static int try_action(struct search *search, uint64_t pos, uint32_t index)
 		    part->obstacle->n_job &&
 		    (!part->obstacle->job[0]->until_usec ||
 		     part->from_usec + part->usec <= part->obstacle->job[0]->until_usec))
+			continue;
+		/* Before a job from Slurm, the import has only copied Slurm's state, and paused the partitions. */
+		if (job->spec && job->spec->from_slurm && pos < job->submit_pos)
 			continue;
 		/* A later change of a setting has more likely ended the obstacle. */
 		if (part->origin ||

@@ -41,6 +41,7 @@ def in_look(s, command):
 def check_estimates(s, out):
     why = in_look(s, "muster why 7")
     check("estimates" in why.err and "7" in why.out, "why says %s%s", why.out, why.err)
+    check("State=DOWN" not in why.out, "why blames a user for the import's pause: %s", why.out)
     whatif = "muster whatif --from -1days --replays 0 --add-nodes 'n[4-9]=n1'"
     check(re.search(r"estimates\n(.*\n)*  job 7: .*with the change: 2", in_look(s, whatif).out), "whatif: %s", in_look(s, whatif).out)
     starts = {row["job"]: row["what_if_start_usec"] for row in json.loads(in_look(s, whatif + " --json").out)["waiting_estimates"]}
