@@ -68,7 +68,7 @@ agent_exe = executable('muster-agent',
   files(
     'agent/runtime/slurm_jobs.c',
     'agent/runtime/agent_clock.c', 'agent/runtime/agent_link.c', 'agent/runtime/attempt_record.c', 'agent/runtime/run_failure.c', 'agent/runtime/client.c',
-    'agent/runtime/blob_cache.c', 'agent/runtime/checked_file.c', 'agent/runtime/ledger.c', 'agent/resync.c',
+    'agent/runtime/blob_cache.c', 'agent/runtime/checked_file.c', 'agent/runtime/ledger.c', 'agent/resync.c', 'agent/handover.c',
     'agent/runtime/client_handshake.c', 'agent/runtime/listener.c',
     'agent/watchdog/keeper.c', 'agent/watchdog/lease_file.c', 'agent/watchdog/probe.c', 'agent/watchdog/watchdog.c',
     'agent/launch/task_gpus.c',

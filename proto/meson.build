@@ -18,7 +18,7 @@ proto_lib = static_library('mu_proto', schema_src, files(
     'value/limit_fields.c', 'value/run_xids.c', 'value/service.c', 'value/reservation_assoc.c',
     'schema/assign.c',
     'value/spec_hints.c', 'value/tasks.c', 'value/tres.c', 'value/units.c', 'value/usage.c', 'value/why.c',
-    'value/gpu_drain.c',
+    'value/gpu_drain.c', 'value/handover.c',
     'value/quota_use.c', 'value/why_factor.c', 'value/why_order.c', 'value/why_idle.c', 'value/why_obstacle.c', 'value/why_phrases.c', 'value/why_quota.c',
     'value/why_event.c', 'value/why_share.c', 'value/why_stall.c',
     'config/conf.c', 'config/conf_cgroup.c', 'config/conf_effect.c', 'config/conf_fold.c', 'config/conf_gres.c', 'config/conf_key.c', 'config/conf_nearest.c', 'config/conf_node.c', 'config/conf_power.c',

@@ -31,7 +31,7 @@ sched_src = files(
     'fault/released/v4_launch.c', 'fault/released/v5_drain.c', 'fault/released/v5_launch.c',
     'gres/gpu_shares.c', 'job/gpu_faults.c', 'node/gpu_fault_row.c', 'state/gpu_hold.c', 'state/gpu_drain.c', 'apply/gpu_update.c',
     'apply/gpu_identity.c', 'job/changed.c',
-    'import/import.c',
+    'import/import.c', 'node/manager.c',
     'backfill/services.c', 'job/evolve_service.c', 'job/service_request.c', 'job/replica_end.c', 'job/restore_hold.c', 'state/service.c',
     'job/state_changes.c',
     'trace/facts.c', 'trace/gpus.c', 'trace/nodes.c', 'trace/queue.c', 'trace/replay.c', 'trace/victims.c',

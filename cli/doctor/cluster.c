@@ -10,6 +10,7 @@
 #include "cli/history/suspects.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
+#include "proto/value/handover.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "proto/value/states.h"
@@ -245,6 +246,8 @@ static void check_versions(struct doctor *d)
 
 bool doctor_node_is_withheld(const Mu__NodeRow *node)
 {
+	if (mu_node_is_of_slurm(node))
+		return true;
 	return node->flags & NODE_FLAG_DRAIN && !node->boot_id.len && !node->registered_pos && !node->refusal;
 }
 

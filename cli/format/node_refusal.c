@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/value/gpu_drain.h"
+#include "proto/value/handover.h"
 
 size_t cli_node_show_refusals(Mu__NodeRow *const *nodes, size_t count, struct mu_arena *arena)
 {
@@ -15,6 +16,8 @@ size_t cli_node_show_refusals(Mu__NodeRow *const *nodes, size_t count, struct mu
 
 		bool has_reason = node->reason && *node->reason;
 
+		if (node->manager != MU_MANAGER(UNSET)) /* This needs the reason as it is stored. */
+			node->lasting_drain = mu_node_lasting_drain(node, arena);
 		if (!node->refusal && !node->n_gpu_drain && (has_reason || !node->suspect_reason))
 			continue;
 		if (!node->refusal && !has_reason && node->suspect_reason) {

@@ -221,6 +221,8 @@ static void one_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRo
 	if (did->n_addr || did->n_hostname || did->set_gres)
 		UNDO_CANNOT(u, "NodeAddr, NodeHostname and Gres of node %s are not restored: scontrol --at @%" PRIu64
 			       " show node %s has the old values", is->name, u->pos - 1, is->name);
+	if (did->has_manager)
+		UNDO_CANNOT(u, "ManagedBy of node %s is not restored: it must agree with the daemon that runs there", is->name);
 	if (did->n_instance_ids || did->n_instance_types)
 		UNDO_CANNOT(u, "InstanceId and InstanceType of node %s are not restored from a list: scontrol --at @%" PRIu64
 			       " show node %s has the old values", is->name, u->pos - 1, is->name);

@@ -1,79 +1,135 @@
 /* See nodes.h.
  *
- * An agent sees only the steps of Slurm, but a job also owns nodes on which it has no step at the moment. So a node
- * is drained here until Slurm has it drained and empty. Two reasons are part of the procedure in the manual. */
+ * switch-node records the manager itself. This covers the other nodes: those that have not moved, that boot from an image,
+ * or that returned while no controller answered. Slurm's drain is copied only when a node is handed over. */
 #include "cli/move/nodes.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "cli/client/query.h"
 #include "proto/base/map.h"
 #include "proto/base/text_file.h"
 #include "proto/schema/released_text.h"
+#include "proto/value/handover.h"
+#include "proto/value/power.h"
 #include "proto/value/states.h"
-
-#define FOR_MUSTER "muster"	    /* in Slurm: the node is to move */
-#define FOR_SLURM "In use by Slurm" /* here: it has not moved yet */
 
 enum { NAME, STATE, NOTE, COLUMNS };
 
-/* Why the node must be drained here, or NULL. */
-static const char *wanted_drain(const struct move *m, char *const *cell)
+/* What Slurm says of a node. */
+struct slurm_node {
+	bool has_jobs, is_silent;
+	bool is_closed; /* drained, failing or down */
+	const char *
+	    drain; /* why it must stay out of service; NULL if it is closed only for its silence or the move */
+};
+
+static struct slurm_node read_node(char *const *cell, struct mu_arena *arena)
 {
+	static const char silence[] = "Not responding", appended_silence[] = " : Not responding";
 	const char *state = cell[STATE];
-	bool busy = strstr(state, "alloc") || strstr(state, "mixed") || strstr(state, "completing");
-	/* A node that is only silent can return to service by itself. */
-	bool closed = strstr(state, "drain") || strstr(state, "fail") ||
-		      (strstr(state, "down") == state && !strstr(state, "not_responding"));
+	char *note = mu_arena_strdup(arena, mu_text_to_utf8(cell[NOTE], strlen(cell[NOTE]), arena));
+	char *appended = strstr(note, appended_silence);
+	struct slurm_node node = {
+	    .has_jobs = strstr(state, "alloc") || strstr(state, "mixed") || strstr(state, "completing"),
+	    .is_silent = strstr(state, "not_responding") != NULL,
+	    .is_closed = strstr(state, "drain") || strstr(state, "fail") || strstr(state, "down") == state};
 
-	if (m->is_snapshot && !closed && !strstr(state, "not_responding"))
-		return NULL;
-	if (m->is_snapshot || (closed && strcasecmp(cell[NOTE], FOR_MUSTER) != 0))
-		return *cell[NOTE] ? cell[NOTE] : "Drained in Slurm";
-	return busy || !closed ? FOR_SLURM : NULL;
+	if (appended)
+		*appended = '\0';
+	if (node.is_closed && strcmp(note, silence) != 0 && !mu_released_reason_is_move(note))
+		node.drain = *note ? note : "Drained in Slurm";
+	return node;
 }
 
-/* The drain for an invalid registration ends by itself. */
-static bool is_invalid(const Mu__NodeRow *node)
+static bool has_agent(const Mu__NodeRow *node)
 {
-	return node->has_reason_kind ? node->reason_kind == MU__REASON_KIND__INVALID
-				     : mu_released_reason_is(node, MU__REASON_KIND__INVALID);
+	return node->boot_id.len && !node->refusal && node->base_state != NODE_UNKNOWN &&
+	       !(node->flags & (NODE_FLAG_NO_RESPOND | MU_NODE_OFF));
 }
 
-/* Returns whether the node belongs to Slurm. */
-static bool update_node(struct move *m, const Mu__NodeRow *node, char *const *cell)
+/* An agent sees only the steps of Slurm, but a job also owns nodes on which it has no step at the moment. So a host that runs
+ * both daemons is Slurm's until Slurm has it closed and empty. */
+static Mu__NodeManager find_manager(const Mu__NodeRow *node, const struct slurm_node *in_slurm)
 {
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *wanted = wanted_drain(m, cell),
-		   *name = mu_arena_printf(&arena, "NodeName=%s", node->name);
-	const char *note = node->reason ? node->reason : "";
-	bool drained = node->flags & NODE_FLAG_DRAIN && !is_invalid(node);
-	bool waiting = drained && strcmp(note, FOR_SLURM) == 0,
-	     in_use = wanted && strcmp(wanted, FOR_SLURM) == 0;
+	bool slurm_can_use = in_slurm->has_jobs || !(in_slurm->is_closed || in_slurm->is_silent);
+	bool is_leaving = node->given_back && node->agent_start_usec < node->manager_usec;
+
+	if (node->manager == MU_MANAGER(MUSTER)) {
+		bool has_returned = !has_agent(node) && !in_slurm->is_silent;
+
+		return has_returned ? MU_MANAGER(SLURM) : MU_MANAGER(MUSTER);
+	}
+	if (has_agent(node) && !slurm_can_use && !is_leaving)
+		return MU_MANAGER(MUSTER);
+	return MU_MANAGER(SLURM);
+}
+
+/* Gives NODE the MANAGER and the DRAIN in one event. Either may be unset. Returns whether that has succeeded. */
+static bool update(struct move *m, const Mu__NodeRow *node, Mu__NodeManager manager, const char *drain)
+{
+	struct mu_arena *arena = &m->cli->arena;
+	const char *words[6] = {"update", mu_arena_printf(arena, "NodeName=%s", node->name)};
+	size_t count = 2;
 	struct mu_err why = {0};
 
-	if (wanted && (!drained || (waiting && !in_use))) {
-		const char *setting =
-		    mu_arena_printf(&arena, "Reason=%s", mu_text_to_utf8(wanted, strlen(wanted), &arena));
-
-		if (!own_scontrol(m, WORDS("update", name, "State=DRAIN", setting), &why) && !in_use)
-			move_report("Node %s: %s: %s", node->name, m->plan ? "would be drained" : "drained",
-				    wanted);
-	} else if (!wanted && waiting && node->flags & NODE_FLAG_INVALID_REG) {
-		move_report("Node %s: stays drained: its agent still reports a Slurm job or a fault",
-			    node->name);
+	if (manager != MU_MANAGER(UNSET))
+		words[count++] = mu_arena_printf(arena, "ManagedBy=%s", mu_node_manager_name(manager));
+	if (drain) {
+		words[count++] = "State=DRAIN";
+		words[count++] = mu_arena_printf(arena, "Reason=%s", drain);
+	}
+	if (own_scontrol(m, words, &why) == 0)
 		return true;
-	} else if (!wanted && waiting && !own_scontrol(m, WORDS("update", name, "State=RESUME"), &why)) {
-		move_report("Node %s: %s", node->name, m->plan ? "would move" : "moved");
-	} else if (!wanted && drained) {
-		move_report("Node %s: Slurm has left it, but it is drained here: %s", node->name, note);
+	move_report("Node %s: %s", node->name, why.text);
+	m->problems++;
+	return false;
+}
+
+static void copy_drain(struct move *m, const Mu__NodeRow *node, char *const *cell)
+{
+	struct slurm_node in_slurm = read_node(cell, &m->cli->arena);
+	const char *drain = in_slurm.drain;
+
+	if (!in_slurm.is_closed && !in_slurm.is_silent)
+		return;
+	if (!drain)
+		drain = *cell[NOTE] ? cell[NOTE] : "Drained in Slurm";
+	if (update(m, node, MU_MANAGER(UNSET), drain))
+		move_report("Node %s: drained: %s", node->name, drain);
+}
+
+static void hand_over(struct move *m, const Mu__NodeRow *node, const char *slurm_drain)
+{
+	const char *own_drain = mu_node_lasting_drain(node, &m->cli->arena);
+	const char *verb = m->plan ? "would move" : "moved";
+
+	if (!update(m, node, MU_MANAGER(MUSTER), own_drain ? NULL : slurm_drain))
+		return;
+	if (own_drain || slurm_drain)
+		move_report("Node %s: %s, and stays drained: %s", node->name, verb,
+			    own_drain ? own_drain : slurm_drain);
+	else
+		move_report("Node %s: %s", node->name, verb);
+}
+
+/* Returns whether the node is Slurm's. */
+static bool follow_manager(struct move *m, const Mu__NodeRow *node, char *const *cell)
+{
+	struct slurm_node in_slurm = read_node(cell, &m->cli->arena);
+	Mu__NodeManager manager = find_manager(node, &in_slurm);
+
+	if (manager == MU_MANAGER(SLURM)) {
+		if (node->manager != manager)
+			(void)update(m, node, manager, NULL);
+		return true;
 	}
-	if (why.code) {
-		move_report("Node %s: %s", node->name, why.text);
-		m->problems++;
-	}
-	return in_use;
+	if (node->manager != manager)
+		hand_over(m, node, in_slurm.drain);
+	else if (!in_slurm.is_closed && !in_slurm.is_silent)
+		move_report("Node %s: Muster manages it, but Slurm has it in service too; drain it in Slurm",
+			    node->name);
+	return false;
 }
 
 int move_nodes(struct move *m, struct mu_err *err)
@@ -94,11 +150,16 @@ int move_nodes(struct move *m, struct mu_err *err)
 		const Mu__NodeRow *node = rows[i];
 		char **cell = (char **)mu_map_get_str(&by_name, node->name);
 
-		in_use += cell && update_node(m, node, cell);
+		if (!cell)
+			continue;
+		if (m->is_snapshot)
+			copy_drain(m, node, cell);
+		else if (follow_manager(m, node, cell))
+			in_use++;
 	}
 	if (!m->is_snapshot)
 		move_report("Nodes:    %u of %zu in use by Slurm", in_use, count);
-	return m->problems > problems
-		   ? mu_fail(err, MU_EINVAL, "no job has moved, because nodes could not be updated")
-		   : 0;
+	if (m->problems > problems)
+		return mu_fail(err, MU_EINVAL, "no job has moved, because nodes could not be updated");
+	return 0;
 }

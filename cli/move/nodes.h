@@ -1,10 +1,10 @@
-/* Carries Slurm's drains over, and keeps this cluster off the nodes that Slurm may still use. */
+/* Records which nodes Slurm manages, and hands over those whose agents have taken slurmd's place. */
 #ifndef CLI_MOVE_NODES_H
 #define CLI_MOVE_NODES_H
 
 #include "cli/move/commands.h"
 
-/* Reports each change. */
+/* Reports each change. A sandbox gets only Slurm's drains. */
 int move_nodes(struct move *m, struct mu_err *err);
 
 #endif

@@ -25,6 +25,7 @@
 #include "proto/config/cpu_bind.h"
 #include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
+#include "proto/value/handover.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
@@ -137,7 +138,9 @@ static void node_notes(struct record *r, const Mu__NodeRow *n)
 		     {"InstanceId", n->instance_id},
 		     {"InstanceType", n->instance_type},
 		     {"Topology", n->topology},
-		     {"ReservationName", n->reservation}};
+		     {"ReservationName", n->reservation},
+		     {"ManagedBy", mu_node_manager_name(n->manager)},
+		     {"LastingDrain", n->lasting_drain}};
 
 	for (size_t i = 0; i < sizeof notes / sizeof *notes; i++) {
 		if (!notes[i].value)

@@ -21,6 +21,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/cpu_bind.h"
 #include "proto/value/gpu_drain.h"
+#include "proto/value/handover.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
 
@@ -76,7 +77,7 @@ static int all_nodes(struct scontrol *s, char ***ret_names, size_t *ret_count, s
 /* What can be said of a node. */
 static const struct node_key {
 	const char *key;
-	enum { NODE_TEXT, NODE_REASON, NODE_STATE, NODE_FEATURES, NODE_ACTIVE, NODE_GRES, NODE_WEIGHT, NODE_AFTER, NODE_UID, NODE_ADDR, NODE_HOST, NODE_BIND } kind;
+	enum { NODE_TEXT, NODE_REASON, NODE_STATE, NODE_FEATURES, NODE_ACTIVE, NODE_GRES, NODE_WEIGHT, NODE_AFTER, NODE_UID, NODE_ADDR, NODE_HOST, NODE_BIND, NODE_MANAGER } kind;
 	size_t at;	  /* NODE_TEXT */
 } node_keys[] = {
     {"ActiveFeatures", NODE_ACTIVE, 0},
@@ -89,6 +90,7 @@ static const struct node_key {
     {"GPUs", NODE_TEXT, offsetof(Mu__NodeUpdate, gpus)},
     {"InstanceId", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_id)},
     {"InstanceType", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_type)},
+    {"ManagedBy", NODE_MANAGER, 0},
     {"NodeAddr", NODE_ADDR, 0},
     {"NodeHostName", NODE_HOST, 0},
     {"Reason", NODE_REASON, 0},
@@ -145,6 +147,18 @@ static int set_node_uid(struct scontrol *s, const struct scontrol_pair *p, Mu__N
 	return 0;
 }
 
+static int set_node_manager(const struct scontrol_pair *p, Mu__NodeUpdate *u, struct mu_err *err)
+{
+	if (strcasecmp(p->value, mu_node_manager_name(MU_MANAGER(SLURM))) == 0)
+		u->manager = MU_MANAGER(SLURM);
+	else if (strcasecmp(p->value, mu_node_manager_name(MU_MANAGER(MUSTER))) == 0)
+		u->manager = MU_MANAGER(MUSTER);
+	else
+		return mu_fail(err, MU_EINVAL, "Invalid input: ManagedBy=%s (Slurm or Muster)", p->value);
+	u->has_manager = true;
+	return 0;
+}
+
 static int set_node_key(struct scontrol *s, const struct scontrol_pair *p, Mu__NodeUpdate *u,
 			struct mu_err *err)
 {
@@ -193,6 +207,8 @@ static int set_node_key(struct scontrol *s, const struct scontrol_pair *p, Mu__N
 		return 0;
 	case NODE_UID:
 		return set_node_uid(s, p, u, err);
+	case NODE_MANAGER:
+		return set_node_manager(p, u, err);
 	case NODE_ADDR:
 		return mu_hostlist_expand(p->value, 65536, a, &u->addr, &u->n_addr, err);
 	case NODE_HOST:

@@ -30,6 +30,7 @@
 #include "exec/agent/agent_dynamic.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/gpu_memory.h"
+#include "exec/agent/handover.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/idle_watch.h"
 #include "exec/agent/launch/plugin_host.h"
@@ -98,6 +99,7 @@ static void usage(FILE *to)
 		    "  -G               print the devices detected for gres.conf and exit\n"
 		    "  --record-gpus SECONDS\n"
 		    "                   print the NVIDIA driver's answers for a bug report and exit\n"
+		    "  --list-jobs DIR  print the unfinished jobs in this spool directory and exit\n"
 		    "  -f FILE          configuration file\n"
 		    "  --conf-server HOST[:PORT][,...]\n"
 		    "                   fetch the configuration from these controllers\n"
@@ -124,7 +126,7 @@ static void usage(FILE *to)
 		    "  -V, --version    print the version and exit\n");
 }
 
-enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT, RECEIVE_BROADCAST, RECORD_GPUS, REPORT_END, WATCHDOG };
+enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT, RECEIVE_BROADCAST, RECORD_GPUS, REPORT_END, WATCHDOG, LIST_JOBS };
 
 static const char *reload_pid;
 
@@ -203,6 +205,7 @@ static void read_options(struct agent *a, int argc, char **argv)
 					      {"extra", required_argument, NULL, EXTRA},
 					      {"instance-id", required_argument, NULL, INSTANCE_ID},
 					      {"instance-type", required_argument, NULL, INSTANCE_TYPE},
+					      {"list-jobs", required_argument, NULL, LIST_JOBS},
 					      {"record-gpus", required_argument, NULL, RECORD_GPUS},
 					      {"reload", required_argument, NULL, RELOAD},
 					      {"systemd", no_argument, NULL, 'D'},
@@ -248,6 +251,8 @@ static void read_options(struct agent *a, int argc, char **argv)
 			break;
 		case WATCH_GPUS: /* the agent started itself: exec/hardware/gpu.h */
 			exit(exe_gpu_watch(optarg, EXE_GPU_FD));
+		case LIST_JOBS:
+			exit(handover_list_jobs(optarg));
 		case RECORD_GPUS:
 			exit(record_gpus(optarg));
 		case REPORT_END:

@@ -26,6 +26,7 @@
 #include "exec/agent/agent_reload.h"
 #include "exec/agent/agent_dynamic.h"
 #include "exec/agent/agent_enroll.h"
+#include "exec/agent/handover.h"
 #include "exec/agent/launch/idle_watch.h"
 #include "exec/agent/munge_check.h"
 #include "exec/agent/self_check.h"
@@ -277,6 +278,7 @@ static void follow_orders(struct agent *a, const Mu__OrderSet *set, const Mu__Lo
 	job_cgroup_prepare(a);
 	agent_gpu_follow_resume(a, set->gpu_resume_pos);
 	run_orders_apply(a, set);
+	handover_save_drain(a, set);
 	if (set->suspect_since_usec > a->suspect_since_usec)
 		a->health_wanted = true;
 	a->suspect_since_usec = set->suspect_since_usec;

@@ -113,8 +113,7 @@ static void recover_steps(struct agent *a, struct agent_attempt *t)
 
 /* ---- attempts ---- */
 
-/* job_ID_ATTEMPT exactly: the spool may hold other directories, such as job_scripts. */
-static bool parse_run_name(const char *name, Mu__AttemptOrder *ret)
+bool agent_parse_run_name(const char *name, Mu__AttemptOrder *ret)
 {
 	int end = 0;
 	(void)sscanf(name, "job_%*[0-9]_%*[0-9]%n", &end);
@@ -181,7 +180,7 @@ static void end_stray(void *arg, const char *path, const char *name)
 		if (strcmp(t->name, name) == 0)
 			return;
 	Mu__AttemptOrder named;
-	bool is_run = parse_run_name(name, &named);
+	bool is_run = agent_parse_run_name(name, &named);
 	if (!is_run && s->a->has_recovered) /* It may be this agent's own. */
 		return;
 	if (is_run && !s->a->has_recovered && !ledger_is_resyncing())
@@ -226,7 +225,7 @@ void agent_recover(struct agent *a)
 	ledger_load(a);
 	DIR *d = fdopendir(openat(a->spool_dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 	for (struct dirent *e; d && (e = readdir(d));)
-		if (parse_run_name(e->d_name, &named))
+		if (agent_parse_run_name(e->d_name, &named))
 			recover_attempt(a, e->d_name, &named);
 		else
 			spool_pool_remove_stray(a, e->d_name);

@@ -129,7 +129,7 @@ static int hex(int c)
 	return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-static int take_boot(struct exe_inventory *inv, struct mu_err *err)
+int exe_inventory_boot(struct exe_inventory *inv, struct mu_err *err)
 {
 	char text[64] = "";
 	FILE *f = fopen("/proc/sys/kernel/random/boot_id", "re");
@@ -185,7 +185,7 @@ int exe_inventory_take(const Mu__NodeConf *conf, bool emulate, const char *tmp_f
 	ret->emulated = emulate;
 	int code = take_cpus(ret, conf, err);
 	if (code == 0)
-		code = take_boot(ret, err);
+		code = exe_inventory_boot(ret, err);
 	if (code == 0) {
 		if (emulate)
 			emulate_cpus(ret, conf);

@@ -82,6 +82,9 @@ size_t exe_inventory_denied(const struct exe_inventory *inv, Mu__GresGot *const 
 size_t exe_inventory_paths(const struct exe_inventory *inv, Mu__GresGot *const *got, size_t got_count,
 			   struct mu_arena *arena, char ***ret);
 
+/* Fills in only the boot ID and the boot time. */
+int exe_inventory_boot(struct exe_inventory *inv, struct mu_err *err);
+
 /* Now: load average times 100 and free memory. */
 void exe_inventory_beat(uint32_t *ret_load_centi, uint64_t *ret_free_mib);
 

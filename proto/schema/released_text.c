@@ -59,6 +59,17 @@ bool mu_released_reason_is_fault(const Mu__NodeRow *node, const char *fault)
 	return node->reason && strncmp(node->reason, fault, 200) == 0;
 }
 
+bool mu_released_reason_is_move(const char *reason)
+{
+	return matches(reason, "In use by Slurm") || matches(reason, "muster") || matches(reason, "Muster") ||
+	       matches(reason, "muster : Not responding");
+}
+
+bool mu_released_reason_is_return(const char *reason)
+{
+	return matches(reason, "slurm");
+}
+
 void mu_released_failed_node(const Mu__JobRow *job, struct mu_buf *out)
 {
 	const char *name = matches(job->end_detail, "node *") ? job->end_detail + strlen("node ") : "";

@@ -19,6 +19,11 @@ uint32_t mu_released_reason_own_bytes(const Mu__NodeRow *node);
 /* Whether the reason of NODE is the FAULT that its agent reported. */
 bool mu_released_reason_is_fault(const Mu__NodeRow *node, const char *fault);
 
+/* Whether REASON, which may be NULL, marks a drain that is only for a move from Slurm, or only for the return. Up to 0.7.0,
+ * these stood for NodeRow.manager. */
+bool mu_released_reason_is_move(const char *reason);
+bool mu_released_reason_is_return(const char *reason);
+
 /* Appends JobRow.failed_node. */
 void mu_released_failed_node(const Mu__JobRow *job, struct mu_buf *out);
 /* Whether DETAIL, which may be NULL, names the job that preempted another. */

@@ -228,6 +228,12 @@ static int check_draining(const struct sch_state *st, const Mu__NodeUpdate *u, s
 	return 0;
 }
 
+/* The event would lose the field, and the node would pass for handed over. */
+static int check_manager_level(const struct sch_state *st, const Mu__NodeUpdate *u, struct mu_err *err)
+{
+	return u->has_manager ? sch__require_level(st, SCH_LEVEL_NODE_MANAGER, "ManagedBy", err) : 0;
+}
+
 static int admit_node(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
 	const Mu__NodeUpdate *u = e->node_update;
@@ -240,6 +246,8 @@ static int admit_node(const struct sch_state *st, Mu__Event *e, struct mu_err *e
 			return MU_EINVAL;
 	if (returns && (check_completing(st, u, err) || check_draining(st, u, err)))
 		return MU_EINVAL;
+	if (check_manager_level(st, u, err))
+		return err->code;
 	if (sch__node_cpu_bind_check(st, u, err))
 		return MU_EINVAL;
 	if (u->reason && strlen(u->reason) > REASON_BYTES_MAX)

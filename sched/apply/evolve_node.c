@@ -3,10 +3,12 @@
  * or its fencing. */
 #include "proto/config/conf_fields.h"
 #include "proto/config/line_keys.h"
+#include "proto/value/handover.h"
 #include "sched/apply/gpu_identity.h"
 #include "sched/apply/gpu_update.h"
 #include "sched/apply/node_labels.h"
 #include "sched/fault/abandoned.h"
+#include "sched/node/manager.h"
 #include "sched/policy/enroll.h"
 #include "proto/config/cpu_bind.h"
 #include "proto/config/keys.h"
@@ -77,7 +79,11 @@ static void set_down(struct sch_ev *ev, struct sch_node *n)
 
 void sch__node_give_up(struct sch_ev *ev, struct sch_node *n, const char *reason)
 {
-	set_reason(ev, n, MU__REASON_KIND__NOT_RESPONDING, reason);
+	/* The reason of a drain goes back to Slurm with the node, which may well be silent by then. */
+	bool keeps_reason = sch__manager_keeps_reason(n->row);
+
+	if (!keeps_reason)
+		set_reason(ev, n, MU__REASON_KIND__NOT_RESPONDING, reason);
 	set_down(ev, n);
 }
 
@@ -374,7 +380,8 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	sch__node_class(ev->st, n);
 	sch__gpu_drains_follow(ev, n);
 	part_cpus(ev->st, n, cpus);
-	registered_state(ev, n, rebooted && !expected && !n->row->replaced, invalid_reason(ev, n, r));
+	bool is_surprise = rebooted && !expected && !n->row->replaced && !mu_node_is_of_slurm(n->row);
+	registered_state(ev, n, is_surprise, invalid_reason(ev, n, r));
 	SCH_SET(n->row, replaced, false);
 	sch__power_registered(ev, n, restarted, rebooted || (restarted && r->booted));
 	if (n->row->flags & NODE_FLAG_INVALID_REG && r->fault && *r->fault && sch__since(ev->st, SCH_LEVEL_NETWORK) &&
@@ -809,6 +816,7 @@ static void update_node(struct sch_ev *ev, const Mu__NodeUpdate *u, size_t index
 	if (!n) /* A power request may name a node set. */
 		return;
 	sch__work_spend(ev->st, update_cost(n, u));
+	sch__manager_update(ev, n, u);
 	if (!is_power_request(ev, u))
 		update_state(ev, n, u, node_word(u->state));
 	if (sch__since(ev->st, SCH_LEVEL_POWER))

@@ -5,6 +5,7 @@
 #include "proto/config/keys.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/near.h"
+#include "proto/value/handover.h"
 #include "proto/value/power.h"
 #include "sched/job/shrink.h"
 #include "sched/needs/resolved.h"
@@ -549,6 +550,11 @@ int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *ar
 	mu__order_set__init(set);
 	set->has_register_early = set->register_early = may_register_early(n);
 	SCH_SET(set, gpu_resume_pos, n->row->gpu_resume_pos);
+	if (n->row->manager != MU_MANAGER(UNSET)) {
+		char *drain = mu_node_lasting_drain(n->row, arena);
+
+		set->lasting_drain = drain ? drain : mu_arena_strdup(arena, "");
+	}
 	set->node = n->row->name;
 	set->attempt = mu_arena_alloc(arena, (n->hold_count + 1) * sizeof(set->attempt[0]));
 	for (uint32_t i = 0; i < n->hold_count; i++) {

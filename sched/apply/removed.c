@@ -32,6 +32,13 @@ static void copy_reason(Mu__NodeRow *into, const Mu__NodeRow *from)
 	SCH_SET(into, rests, from->rests);
 }
 
+static void copy_manager(Mu__NodeRow *into, const Mu__NodeRow *from)
+{
+	SCH_SET(into, manager, from->manager);
+	SCH_SET(into, manager_usec, from->manager_usec);
+	SCH_SET(into, given_back, from->given_back);
+}
+
 /* What is worth keeping of ROW, or NULL. It borrows the texts. */
 static Mu__NodeRow *kept_part(const Mu__NodeRow *row, struct mu_arena *arena)
 {
@@ -50,6 +57,7 @@ static Mu__NodeRow *kept_part(const Mu__NodeRow *row, struct mu_arena *arena)
 	SCH_SET(&kept, flags, powered_off ? flags | NODE_FLAG_POWERED_DOWN : flags);
 	SCH_SET(&kept, base_state, down ? NODE_DOWN : NODE_UNKNOWN);
 	SCH_SET(&kept, stays_down, down && !sch__reason_is_silence(row));
+	copy_manager(&kept, row);
 	kept.comment = row->comment;
 	kept.extra = row->extra;
 	kept.instance_id = row->instance_id;
@@ -63,7 +71,8 @@ static Mu__NodeRow *kept_part(const Mu__NodeRow *row, struct mu_arena *arena)
 	bool has_notes = kept.comment || kept.extra || kept.instance_id || kept.instance_type ||
 			 kept.set_addr || kept.set_hostname;
 
-	if (!kept.flags && !down && !has_notes && !kept.n_gpu_drain && !kept.n_absent_gpu_drain)
+	if (!kept.flags && !down && !has_notes && !kept.n_gpu_drain && !kept.n_absent_gpu_drain &&
+	    !kept.manager)
 		return NULL;
 	return mu_arena_dup(arena, &kept, sizeof kept);
 }
@@ -171,6 +180,7 @@ static void restore_node(struct sch_ev *ev, Mu__NodeRow *row, const Mu__NodeRow 
 		sch__reason_drop_notes(ev->st,
 				       row); /* They are about a reboot, which is not awaited any more. */
 	}
+	copy_manager(row, kept);
 	row->flags |= kept->flags;
 	if (down)
 		row->base_state = NODE_DOWN;

@@ -1,6 +1,7 @@
 /* sched/node/outage.c: see outage.h. */
 #include "sched/node/outage.h"
 
+#include "proto/value/handover.h"
 #include "proto/value/power.h"
 #include "sched/node/timeouts.h"
 #include "sched/state/cluster.h"
@@ -152,11 +153,12 @@ void sch_node_silence(const struct sch_state *st, struct sch_silence *ret)
 	for (uint32_t i = 0; i < st->node_count; i++) {
 		const struct sch_node *n = st->node[i];
 		bool silent = n->silent_key && n->row->flags & NODE_FLAG_NO_RESPOND;
+		bool is_out =
+		    n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL) || mu_node_is_of_slurm(n->row);
 
 		ret->watched += n->silent_key != 0;
 		ret->silent += silent;
-		if (n->silent_key &&
-		    (n->hold_count || !(n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)))) {
+		if (n->silent_key && (n->hold_count || !is_out)) {
 			ret->working++;
 			ret->working_silent += silent;
 		}

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "proto/config/conf.h"
+#include "proto/value/handover.h"
 #include "sched/node/power_programs.h"
 #include "sched/node/power_settings.h"
 #include "sched/node/reboot.h"
@@ -253,7 +254,7 @@ static bool is_idle_too_long(struct review *r, struct sch_node *n)
 	    n->row->last_busy_usec > n->row->power_usec ? n->row->last_busy_usec : n->row->power_usec;
 	if (n->hold_count && n->row->reason_usec > since) /* It was busy until it went down. */
 		since = n->row->reason_usec;
-	if (n == r->needed || !has_passed(r, n, since, SCH_SUSPEND_TIME))
+	if (n == r->needed || mu_node_is_of_slurm(n->row) || !has_passed(r, n, since, SCH_SUSPEND_TIME))
 		return false;
 	if (n->row->flags & s->excluded_flags & ~(uint32_t)(NODE_FLAG_CLOUD | NODE_FLAG_DRAIN) ||
 	    (s->excluded_flags & NODE_FLAG_PLANNED && s->st->plans.count))

@@ -3,6 +3,7 @@
  * is by rank. */
 #include "proto/base/min_max.h"
 #include "proto/config/conf_fields.h"
+#include "proto/value/handover.h"
 #include "sched/gres/gpu_index.h"
 #include "sched/record/state.h"
 
@@ -113,7 +114,7 @@ void sch__node_index(struct sch_state *st, struct sch_node *n)
 	if (n->class)
 		sch__hide_drained_gpus(&n->room, n);
 	n->usable = n->row->base_state == NODE_IDLE && !(n->row->flags & bad) && n->row->cpus > 0 &&
-		    !n->row->health_checking && !sch__gpu_hold(n->row);
+		    !n->row->health_checking && !sch__gpu_hold(n->row) && !mu_node_is_of_slurm(n->row);
 	if (n->usable)
 		mu_bits_set(&st->usable, n->rank);
 	else
@@ -519,7 +520,7 @@ void sch_counts(const struct sch_state *st, struct sch_counts *ret)
 		ret->cpus_allocated += n->room.cpus;
 		if (n->row->base_state == NODE_DOWN || n->row->base_state == NODE_UNKNOWN)
 			ret->nodes_down++;
-		else if (n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL))
+		else if (n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL) || mu_node_is_of_slurm(n->row))
 			ret->nodes_drain++;
 		else if (n->room.cpus == 0 && !n->room.exclusive)
 			ret->nodes_idle++;

@@ -1,6 +1,7 @@
 /* sched/state/gpu_hold.c: see gpu_hold.h. */
 #include "sched/state/gpu_hold.h"
 
+#include "proto/value/handover.h"
 #include "proto/value/power.h"
 
 bool sch__gpu_fault_lasts(const Mu__NodeRow *row)
@@ -24,8 +25,15 @@ const char *sch__gpu_hold(const Mu__NodeRow *row)
 void sch__gpu_hold_show(Mu__NodeRow *copy, struct mu_arena *arena)
 {
 	const char *hold = sch__gpu_hold(copy);
+	int64_t since_usec = hold == copy->gpu_fault ? copy->gpu_fault_usec : copy->gpu_wait_usec;
 
-	if (!hold || copy->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL) || copy->base_state == NODE_DOWN)
+	if (copy->base_state == NODE_DOWN)
+		hold = NULL;
+	if (mu_node_is_of_slurm(copy)) {
+		hold = "In use by Slurm";
+		since_usec = copy->manager_usec;
+	}
+	if (!hold || copy->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL))
 		return;
 	copy->flags |= NODE_FLAG_DRAIN;
 	SCH_SET(copy, gpu_hold_bytes, (uint32_t)strlen(hold));
@@ -36,7 +44,7 @@ void sch__gpu_hold_show(Mu__NodeRow *copy, struct mu_arena *arena)
 	}
 	copy->reason = mu_arena_strdup(arena, hold);
 	copy->reason_user = mu_arena_strdup(arena, "slurm");
-	SCH_SET(copy, reason_usec, hold == copy->gpu_fault ? copy->gpu_fault_usec : copy->gpu_wait_usec);
+	SCH_SET(copy, reason_usec, since_usec);
 }
 
 void sch__gpu_hold_hide(Mu__NodeRow *row)

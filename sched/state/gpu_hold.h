@@ -12,7 +12,7 @@ const char *sch__gpu_hold(const Mu__NodeRow *row);
 /* Whether the node of ROW still reports a GPU that is broken, or that will not become ready by itself. */
 bool sch__gpu_fault_lasts(const Mu__NodeRow *row);
 
-/* Makes COPY, a shallow copy of a node's row, look drained if it is held. */
+/* Makes COPY, a shallow copy of a node's row, look drained if it is held, or if Slurm manages it. */
 void sch__gpu_hold_show(Mu__NodeRow *copy, struct mu_arena *arena);
 /* Undoes that in a row that has been unpacked. */
 void sch__gpu_hold_hide(Mu__NodeRow *row);

@@ -8,6 +8,7 @@
 #include "log/net/metrics.h"
 #include "proto/base/map.h"
 #include "proto/value/gpu_drain.h"
+#include "proto/value/handover.h"
 #include "proto/value/power.h"
 #include "proto/value/quota_use.h"
 #include "proto/value/states.h"
@@ -282,7 +283,7 @@ static bool has_gpu_fault(const Mu__NodeRow *n)
 		for (size_t i = 0; i < n->gres[g]->n_unit; i++)
 			if (n->gres[g]->unit[i]->fault && *n->gres[g]->unit[i]->fault)
 				return true;
-	return n->gpu_hold_bytes > 0;
+	return n->gpu_hold_bytes > 0 && !mu_node_is_of_slurm(n);
 }
 
 static const char *drain_kind(const Mu__NodeRow *n)

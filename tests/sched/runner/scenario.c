@@ -41,6 +41,7 @@
 #include "proto/base/compare.h"
 #include "proto/config/conf.h"
 #include "proto/schema/event_type.h"
+#include "proto/value/handover.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "tests/sched/runner/agents.h"
@@ -795,6 +796,8 @@ static bool act_node(struct story *s, char **word)
 		*p = ' ';
 	u->comment = mu_arena_strdup(&s->arena, story_value(word, "comment"));
 	u->topology = mu_arena_strdup(&s->arena, story_value(word, "topology"));
+	if (story_value(word, "manager"))
+		SET(u, manager, strcmp(story_value(word, "manager"), "Slurm") == 0 ? MU_MANAGER(SLURM) : MU_MANAGER(MUSTER));
 	if (story_value(word, "after"))
 		SET(u, resume_after_sec, (uint32_t)number(word, "after", 0));
 	SET(u, fenced, flag(word + 2, "fenced"));
