@@ -17,6 +17,7 @@ sched_src = files(
     'policy/released_overdraft.c',
     'policy/borrowing.c', 'policy/quota_ledger.c', 'policy/quota_setup.c', 'policy/subset_sum.c', 'state/account_quota.c',
     'state/held_nodes.c',
+    'job/next_run.c', 'policy/limit_reason.c',
     'explain/dependency.c', 'explain/simulate.c',
     'explain/forecast.c', 'explain/run_times.c', 'explain/holders.c', 'explain/obstacle_list.c',
     'explain/refused_nodes.c', 'explain/wait_cause.c', 'backfill/refusal.c', 'backfill/node_refusal.c',

@@ -65,6 +65,7 @@ const Mu__JobSpec *cli_job_spec(const Mu__JobRow *job); /* never NULL */
 /* Seconds between two moments as both are shown, in whole seconds: what tables and reports add up. */
 int64_t cli_between_sec(int64_t from_usec, int64_t to_usec);
 uint32_t cli_job_state(const Mu__JobRow *job); /* as people know it: SPECIAL_EXIT is a way of waiting, CONFIGURING one of running */
+const char *cli_job_counted_licenses(const Mu__JobRow *j); /* among its TRES: those with which it started; may be NULL */
 int64_t cli_job_accrue_usec(const Mu__JobRow *j); /* since when its age counts; 0: it does not */
 int64_t cli_job_elapsed_sec(const Mu__JobRow *job,
 			    int64_t now_usec); /* without the time that it was suspended */

@@ -80,9 +80,10 @@ static void add_licenses(const char *list, const char *tracked, struct mu_arena 
 		const char *item = strsep(&rest, ",;");
 		int len = (int)strcspn(item, ":=");
 		const char *name = mu_arena_printf(arena, "license/%.*s", len, item);
+		uint64_t count = item[len] ? strtoull(item + len + 1, NULL, 10) : 1;
 
-		if (mu_list_has(tracked, name))
-			mu_tres_add(tres, arena, name, item[len] ? strtoull(item + len + 1, NULL, 10) : 1);
+		if (count && mu_list_has(tracked, name))
+			mu_tres_add(tres, arena, name, count);
 	}
 }
 
@@ -102,8 +103,8 @@ static void put_job_tres(const Mu__JobRow *job, bool held, const char *tracked, 
 	uint64_t mib = mu_job_mem_mib(&j, held), billing = mu_job_billing(&j, held);
 
 	mu_job_gres(&j, held, &arena, &devices);
-	if (tracked && j.spec && j.spec->licenses)
-		add_licenses(j.spec->licenses, tracked, &arena, &devices);
+	if (tracked && cli_job_counted_licenses(job))
+		add_licenses(cli_job_counted_licenses(job), tracked, &arena, &devices);
 	if (acct && held && mu_job_joules(job))
 		mu_buf_printf(&gres, ",energy=%" PRIu64, mu_job_joules(job));
 	put_gres(&devices, tracked, acct ? MU_TRES_BY_NAME : MU_TRES_BY_ID, &gres);

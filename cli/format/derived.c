@@ -13,6 +13,7 @@
 #include "proto/config/node_figures.h"
 #include "proto/layout/request.h"
 #include "proto/schema/reservation.pb-c.h"
+#include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
@@ -242,12 +243,39 @@ static void derive_layout(Mu__AllocNode *share, const Mu__NodeRow *node)
 				share->gres[k]->n_index = 0;
 }
 
+void cli_job_derive_next_run(Mu__JobRow *job, struct mu_arena *arena)
+{
+	if (!job->has_next_run)
+		return;
+	const Mu__JobRow *next = (Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, job->next_run.data,
+							    job->next_run.len, arena);
+
+	if (!next || !next->spec || !job->spec)
+		return;
+	next->spec->submit_line = job->spec->submit_line;
+	next->spec->argv = job->spec->argv;
+	next->spec->n_argv = job->spec->n_argv;
+	job->spec = next->spec;
+	job->partition = next->partition;
+	job->account = next->account;
+	job->qos = next->qos;
+	job->time_limit_sec = next->time_limit_sec;
+	job->cpus_per_task = next->cpus_per_task;
+	job->mem_node_mib = next->mem_node_mib;
+	job->mem_cpu_mib = next->mem_cpu_mib;
+	if (next->eligible_usec)
+		job->eligible_usec = next->eligible_usec;
+	if (next->depend_state)
+		job->depend_state = next->depend_state;
+}
+
 void cli_jobs_derive(struct cli *c, Mu__JobRow **jobs, size_t count, bool layout)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map nodes = {0}, smallest = {0};
 	bool memory = false, allocations = false, gpus = false;
 
 	for (size_t i = 0; i < count; i++) {
+		cli_job_derive_next_run(jobs[i], &c->arena);
 		memory = memory || wants_whole_memory(jobs[i]);
 		allocations = allocations || (layout && jobs[i]->n_alloc);
 		gpus = gpus || holds_gpus(jobs[i]) || waits_for_gpus(jobs[i]);

@@ -12,7 +12,10 @@
  * indexes of generic resources that are only counted. */
 void cli_jobs_derive(struct cli *c, Mu__JobRow **jobs, size_t count, bool layout);
 
-/* The same in two steps, without the layout, for rows that arrive one by one. RET maps the name of each partition to
+/* A job that is being requeued shows its request as updates have changed it. cli_jobs_derive does this too. */
+void cli_job_derive_next_run(Mu__JobRow *job, struct mu_arena *arena);
+
+/* cli_jobs_derive in two steps, without the layout, for rows that arrive one by one. RET maps the name of each partition to
  * the row of its smallest node; the caller clears it. */
 void cli_smallest_nodes(struct cli *c, struct mu_map *ret);
 void cli_job_derive_memory(Mu__JobRow *job, const struct mu_map *smallest);

@@ -20,3 +20,10 @@ int64_t cli_job_accrue_usec(const Mu__JobRow *j)
 		return 0;
 	return j->accrue_usec > j->eligible_usec ? j->accrue_usec : j->eligible_usec;
 }
+
+const char *cli_job_counted_licenses(const Mu__JobRow *j)
+{
+	if (j->licenses_changed && j->start_usec)
+		return j->licenses_at_start;
+	return j->spec ? j->spec->licenses : NULL;
+}

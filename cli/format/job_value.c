@@ -239,10 +239,12 @@ int64_t job_delay_boot_sec(const Mu__JobSpec *spec)
 void job_put_partitions(const struct cli_cell *cell, struct mu_buf *out)
 {
 	const Mu__JobSpec *spec = cli_job_spec(cell->job);
+	bool waits = cell->job->state == JOB_PENDING ||
+		     (cell->job->state == JOB_COMPLETING && cell->job->requeue_after);
 
 	if (cell->partition) {
 		mu_buf_str(out, cell->partition);
-	} else if (cell->job->state == JOB_PENDING && spec->n_partition > 1) {
+	} else if (waits && spec->n_partition > 1) {
 		for (size_t i = 0; i < spec->n_partition; i++)
 			mu_buf_printf(out, "%s%s", i ? "," : "", spec->partition[i]);
 	} else if (cell->job->partition) {

@@ -437,6 +437,7 @@ static void list_row(void *arg, struct mu_view row)
 		l->broken = true;
 		return;
 	}
+	cli_job_derive_next_run(j, &l->scratch);
 	j = cli_job_named(&l->scratch, j, q->id, q->ids);
 	if (!j || !wanted(q, j))
 		return;

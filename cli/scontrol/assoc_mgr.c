@@ -47,7 +47,7 @@ struct report {
 	const char *gap;      /* between the lines of a record */
 	const char *only_users, *only_accounts, *only_qos, *only_kinds;
 	const Mu__Config *config;
-	struct rows users, assocs, qos, jobs, shares, catalog;
+	struct rows users, assocs, qos, jobs, shares, catalog, partitions;
 	const char *tres[TRES_MAX];
 	size_t tres_count;
 	struct mu_map account_assoc, user_row;	/* by name */
@@ -119,7 +119,8 @@ static void job_tres(struct report *r, const Mu__JobRow *j, int64_t ret[TRES_MAX
 {
 	struct mu_arena *arena = &r->cli->arena;
 	size_t count;
-	char **license = cli_split(arena, j->spec && j->spec->licenses ? j->spec->licenses : "", &count);
+	const char *licenses = cli_job_counted_licenses(j);
+	char **license = cli_split(arena, licenses ? licenses : "", &count);
 
 	ret[tres_index(r, "cpu")] = j->cpus_total;
 	ret[tres_index(r, "billing")] = (int64_t)j->billing;
@@ -172,27 +173,47 @@ static void add_job(struct report *r, struct held *h, const Mu__JobRow *j, const
 	h->tres[tres_index(r, "node")] = (int64_t)h->nodes.count;
 }
 
+static const char *qos_of_partition(const struct report *r, const char *name)
+{
+	for (size_t i = 0; i < r->partitions.count; i++) {
+		const Mu__PartitionConf *conf = ((Mu__PartitionRow *)r->partitions.row[i])->conf;
+
+		if (strcmp(conf->name, name) == 0)
+			return conf->qos;
+	}
+	return NULL;
+}
+
+/* Counts J in QOS, which may be NULL, unless that is in SEEN. */
+static void count_in_qos(struct report *r, const Mu__JobRow *j, const int64_t tres[TRES_MAX], const char *qos,
+			 struct mu_map *seen)
+{
+	if (!qos || mu_map_put_str(seen, qos, r))
+		return;
+	struct held *h = held_at(r, &r->qos_held, qos, strlen(qos));
+
+	add_job(r, h, j, tres);
+	add_job(r, held_by_id(r, &h->by_user, j->uid), j, tres);
+	if (j->account)
+		add_job(r, held_at(r, &h->by_account, j->account, strlen(j->account)), j, tres);
+}
+
 static void count_job(struct report *r, const Mu__JobRow *j)
 {
-	const char *qos[] = {j->qos,
-			     j->part_qos && j->qos && strcmp(j->part_qos, j->qos) == 0 ? NULL : j->part_qos};
+	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
 	const Mu__AssocRow *a = mu_map_get_u64(&r->assoc_by_id, j->assoc);
+	const Mu__JobSpec *spec = cli_job_spec(j);
 	int64_t tres[TRES_MAX] = {0};
 
 	if (j->state != JOB_PENDING)
 		job_tres(r, j, tres);
 	for (int depth = 0; a && depth < DEPTH_MAX; depth++, a = above(r, a))
 		add_job(r, held_by_id(r, &r->assoc_held, a->id), j, tres);
-	for (size_t i = 0; i < sizeof qos / sizeof *qos; i++) {
-		struct held *h = qos[i] ? held_at(r, &r->qos_held, qos[i], strlen(qos[i])) : NULL;
-
-		if (!h)
-			continue;
-		add_job(r, h, j, tres);
-		add_job(r, held_by_id(r, &h->by_user, j->uid), j, tres);
-		if (j->account)
-			add_job(r, held_at(r, &h->by_account, j->account, strlen(j->account)), j, tres);
-	}
+	count_in_qos(r, j, tres, j->qos, &seen);
+	if (j->state != JOB_PENDING)
+		count_in_qos(r, j, tres, j->part_qos, &seen);
+	for (size_t i = 0; j->state == JOB_PENDING && i < spec->n_partition; i++)
+		count_in_qos(r, j, tres, qos_of_partition(r, spec->partition[i]), &seen);
 }
 
 /* Stored usage, which stands for one moment. */
@@ -627,6 +648,8 @@ static int load_all(struct report *r, struct mu_err *err)
 	rc = rc ? rc : load(r, MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, &r->qos, err);
 	rc = rc ? rc : load(r, MU__WHAT__WHAT_SHARES, &mu__share_row__descriptor, &r->shares, err);
 	rc = rc ? rc : load(r, MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, &r->jobs, err);
+	rc =
+	    rc ? rc : load(r, MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, &r->partitions, err);
 	rc = rc ? rc : load(r, MU__WHAT__WHAT_CATALOG, &mu__catalog_row__descriptor, &r->catalog, err);
 	if (rc)
 		return rc;

@@ -77,7 +77,7 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 {
 	Mu__Query config = MU__QUERY__INIT, jobs = MU__QUERY__INIT;
 	struct mu_arena *a = &s->cli->arena;
-	uint32_t states[] = {JOB_RUNNING, JOB_SUSPENDED};
+	uint32_t states[] = {JOB_RUNNING, JOB_SUSPENDED, JOB_COMPLETING};
 	Mu__ReservationRow **resv;
 	struct cli_model m = {0};
 	struct mu_err err = {0};
@@ -89,7 +89,7 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 	config.what = MU__WHAT__WHAT_CONFIG;
 	jobs.what = MU__WHAT__WHAT_JOBS;
 	jobs.state = states;
-	jobs.n_state = 2;
+	jobs.n_state = sizeof states / sizeof *states;
 	jobs.has_slim = jobs.slim = 1;
 	if (cli_query_all(s->cli, &config, &mu__config_row__descriptor, &conf, &confs, &err) ||
 	    cli_query_all(s->cli, &jobs, &mu__job_row__descriptor, &job, &n, &err) ||

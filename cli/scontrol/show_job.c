@@ -184,7 +184,7 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	const char *tracked_tres = NULL;
 
 	for (size_t i = 0; i < n; i++) {
-		if (!tracked_tres && (has_gres(rows[i]) || (rows[i]->spec && rows[i]->spec->licenses)))
+		if (!tracked_tres && (has_gres(rows[i]) || cli_job_counted_licenses(rows[i])))
 			tracked_tres = cli_tracked_tres(s->cli);
 		show_job(s, rows[i], tracked_tres);
 	}

@@ -302,7 +302,7 @@ static int named_jobs(struct scontrol *s, const struct asked *a, struct cli_job_
 		      struct mu_err *err)
 {
 	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_JOBS);
-	uint32_t uid, states[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED};
+	uint32_t uid, states[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED, JOB_COMPLETING};
 	char *name = (char *)a->name;
 	void **rows;
 	size_t n;
@@ -325,6 +325,8 @@ static int named_jobs(struct scontrol *s, const struct asked *a, struct cli_job_
 		uint32_t id = cli_job_family(j);
 		bool again = false;
 
+		if (cli_job_is_finished(j))
+			continue;
 		for (size_t k = 0; k < *ret_count; k++)
 			again = again || (*ret)[k].job == id;
 		if (!again && !j->replica) /* The name means its service. */

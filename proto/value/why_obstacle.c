@@ -25,8 +25,8 @@ static const struct {
 static bool is_limit(uint32_t reason)
 {
 	const char *word = mu_job_reason_word(reason);
-	return word &&
-	       (strncmp(word, "Assoc", 5) == 0 || strncmp(word, "QOS", 3) == 0 || strstr(word, "PerAccount"));
+	return word && (strncmp(word, "Assoc", 5) == 0 || strncmp(word, "QOS", 3) == 0 ||
+			strstr(word, "PerAccount") || strstr(word, "PerUser"));
 }
 
 const char *mu_why_meaning(uint32_t reason)

@@ -307,14 +307,16 @@ size_t pick_job_fields(struct mu_view row, const struct pick_fields *fields, uin
 {
 	struct pick f;
 	size_t n = 0;
-	bool is_completing = false; /* Then squeue needs to know which nodes the job still holds. */
+	bool is_completing = false; /* Then squeue needs the nodes that the job still holds, and its next run. */
 
-	while (next_field(&row, &f) && f.number <= fields->job_last) {
+	while (next_field(&row, &f) && (f.number <= fields->job_last || is_completing)) {
+		bool is_picked = f.number <= fields->job_last && fields->job[f.number];
+
 		if (f.number == PB_JobRow_state)
 			is_completing = f.value == JOB_COMPLETING;
 		if (f.number == PB_JobRow_spec && f.type == 2) {
 			n += spec_fields(&f, fields, out + n);
-		} else if (fields->job[f.number] || (is_completing && f.number == PB_JobRow_alloc)) {
+		} else if (is_picked || (is_completing && (f.number == PB_JobRow_alloc || f.number == PB_JobRow_next_run))) {
 			memcpy(out + n, f.begin, (size_t)(f.end - f.begin));
 			n += (size_t)(f.end - f.begin);
 		}

@@ -953,10 +953,12 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 	bool other_rules = !sch__since(ev->st, SCH_LEVEL_ACCOUNTING);
 	struct consequences changed = {.partition_qos = other_rules, .tres = other_rules};
 	bool had_compat_core_spec = sch__released_option_acts(ev->st, SCH_COMPAT_CORE_SPEC);
+	sch__recount_started(ev->st, -1);
 	recount(ev->st, changed, -1);
 	c->level = l->level;
 	sch__policy(ev->st);
 	recount(ev->st, changed, 1);
+	sch__recount_started(ev->st, 1);
 	sch__order_again(ev->st);
 	if (sch__since(ev->st, SCH_LEVEL_ALL_SETTINGS))
 		enable_ignored_settings(ev->st);

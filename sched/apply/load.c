@@ -346,10 +346,18 @@ static int derive_job(struct sch_state *st, struct sch_job *j, const struct sch_
 	} else {
 		sch__load_shape(st, j);
 	}
-	if (!mu_job_state_ended(j->state)) {
-		add_to_batch(st, batch, j);
-		sch__job_split_refs(st, j);
+	if (!j->run && (sch__lives(j) || j->state == JOB_COMPLETING))
+		return mu_fail(err, MU_ECORRUPT, "job row %u runs nowhere", j->id);
+	if (j->run && j->run->next) {
+		sch__load_shape(st, j->run->next);
+		sch__named_part_refs(st, j->run->next, 1);
 	}
+	if (j->state == JOB_PENDING)
+		add_to_batch(st, batch, j);
+	else if (!mu_job_state_ended(j->state))
+		sch__count_submit(st, j, 1);
+	if (!mu_job_state_ended(j->state))
+		sch__job_split_refs(st, j);
 	sch__job_count(st, j, 1);
 	st->job_tasks += sch__job_size(j);
 	if (j->run) {
@@ -360,8 +368,6 @@ static int derive_job(struct sch_state *st, struct sch_job *j, const struct sch_
 		if (take_holds(st, j, j->run->left, j->run->left_count, true) ||
 		    take_holds(st, j, j->run->alloc, j->run->alloc_count, false))
 			return mu_fail(err, MU_ECORRUPT, "job row %u holds what another job holds", j->id);
-	} else if (sch__lives(j) || j->state == JOB_COMPLETING) {
-		return mu_fail(err, MU_ECORRUPT, "job row %u runs nowhere", j->id);
 	}
 	if (j->eligible_usec < 0 || j->end_usec < 0 || sch__rare(j)->deadline_usec < 0 || j->start_usec < 0)
 		return mu_fail(err, MU_ECORRUPT, "job row %u has a moment before the calendar", j->id);

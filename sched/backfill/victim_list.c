@@ -112,13 +112,18 @@ static void set_under_limits(struct sch_cycle *c, const struct sch_victim *v, bo
 	for (uint32_t i = 0; i < v->held_count; i++) {
 		const struct sch_job *job = v->held[i].job;
 
-		if (job->state != JOB_RUNNING || (i && v->held[i - 1].job == job))
+		if (i && v->held[i - 1].job == job)
 			continue;
-		sch__credit_running(c, job, is_removed ? 1 : -1);
-		c->steps += STEPS_PER_CREDIT;
+		int64_t end_usec = 0;
+
+		if (job->state == JOB_RUNNING) {
+			sch__credit_running(c, job, is_removed ? 1 : -1);
+			c->steps += STEPS_PER_CREDIT;
+			end_usec = sch__line_end_usec(job);
+		}
 		for (struct sch_line_lic *l = sch__rare(job)->licenses ? c->line->lic : NULL; l; l = l->next)
 			if (l->job == job && !l->plan)
-				l->until_usec = is_removed ? 0 : sch__after_now(c, sch__line_end_usec(job));
+				l->until_usec = is_removed ? 0 : sch__after_now(c, end_usec);
 	}
 }
 

@@ -209,6 +209,10 @@ static void add_license(struct survey *s, const struct sch_lic_ask *ask)
 	for (struct sch_job *j; (j = mu_map_next_u64(&s->st->living, id + 1, &id));)
 		if (sch__lic_of(j, ask))
 			mu_map_put_u64(&users, j->id, j);
+	id = 0;
+	for (struct sch_job *j; (j = mu_map_next_u64(&s->st->ending, id + 1, &id));)
+		if (sch__holds_licenses(s->st, j) && sch__lic_of(j, ask))
+			mu_map_put_u64(&users, j->id, j);
 	sch__obstacle_set_users(s->o, row, &users);
 	SCH_SET(row, until_usec, row->lifted_usec);
 	struct sch_job_list planned = {0};

@@ -7,6 +7,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
+#include "sched/state/tally.h"
 
 /* A component that was cancelled alone has ended for good, and the others cannot be retried without it. */
 static bool has_retries(const struct sch_state *st, const struct sch_job *first, uint32_t retries)
@@ -99,7 +100,11 @@ enum sch_end_cause sch__end_cause(const struct sch_job *j)
 
 static void set_requeue(struct sch_state *st, struct sch_job *j, bool requeue)
 {
+	if (j->state == JOB_COMPLETING)
+		sch__count_submit(st, j, -1);
 	j->requeue_after = requeue;
+	if (j->state == JOB_COMPLETING)
+		sch__count_submit(st, j, 1);
 	sch__touch(st, &j->rec);
 }
 

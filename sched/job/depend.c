@@ -300,15 +300,16 @@ static bool in_list(const char *list, uint32_t task)
 	return found;
 }
 
-void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec,
-		     Mu__ResolvedParent *const *resolved, size_t count)
+/* Gives J the letters that follow from RESOLVED, and no index entries. Returns the items, or NULL if there are none. */
+static const struct mu_depend *first_letters(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec,
+					     Mu__ResolvedParent *const *resolved, size_t count)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map answers = {0};
 	struct mu_depends d = {0};
 	struct mu_err err = {0};
 	sch__depend_clear(ev->st, j);
 	if (!spec->dependency || mu_depends_parse(spec->dependency, ev->arena, &d, &err) || !d.count)
-		return;
+		return NULL;
 	struct sch_job_rare *rare = sch__rare_own(ev->st, j);
 	rare->depend = sch__alloc(ev->st, d.count + 1);
 	rare->depend_count = (uint32_t)d.count;
@@ -335,7 +336,52 @@ void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 		else if (r && !here && !apart)
 			sch__rare(j)->depend[i] = by_end(item->kind, r->state);
 	}
-	look_again(ev->st, j, d.item);
+	return d.item;
+}
+
+void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec,
+		     Mu__ResolvedParent *const *resolved, size_t count)
+{
+	const struct mu_depend *items = first_letters(ev, j, spec, resolved, count);
+
+	if (!items)
+		return;
+	look_again(ev->st, j, items);
+	sch__depend_index(ev->st, j, true);
+}
+
+void sch__depend_prepare(struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *spec,
+			 Mu__ResolvedParent *const *resolved, size_t count)
+{
+	struct sch_job later = *j;
+	int64_t due = 0;
+
+	later.rare = sch__rare_own(ev->st, j->run->next);
+	const struct mu_depend *items = first_letters(ev, &later, spec, resolved, count);
+
+	for (uint32_t i = 0; items && i < later.rare->depend_count; i++)
+		if (later.rare->depend[i] == OPEN && items[i].kind != MU_DEPEND_SINGLETON)
+			later.rare->depend[i] = look_at(ev->st, j, &items[i], ev->now, 0, &due);
+}
+
+void sch__depend_adopt(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec, const char *letters)
+{
+	const struct mu_depend *items = first_letters(ev, j, spec, NULL, 0);
+
+	if (!items)
+		return;
+	size_t known = letters ? strlen(letters) : 0;
+
+	for (uint32_t i = 0; i < j->rare->depend_count && i < known; i++) {
+		const struct mu_depend *item = &items[i];
+		bool needs_result = item->kind != MU_DEPEND_SINGLETON && item->kind != MU_DEPEND_AFTER;
+		bool was_purged = !sch__array(ev->st, item->job) && !sch__job(ev->st, item->job);
+
+		j->rare->depend[i] = letters[i];
+		if (letters[i] == OPEN && needs_result && was_purged)
+			j->rare->depend[i] = item->kind == MU_DEPEND_AFTERANY ? DONE : NEVER;
+	}
+	look_again(ev->st, j, items);
 	sch__depend_index(ev->st, j, true);
 }
 

@@ -15,6 +15,11 @@ int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec,
 void sch__depend_renamed(struct sch_ev *ev, struct sch_job *j, uint64_t old_name_key);
 void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec,
 		     Mu__ResolvedParent *const *resolved, size_t count);
+/* sch__depend_new in two steps, for the next run of a completing job (next_run.h). The first gives that record its
+ * letters. With the second, J takes them over when it is pending. */
+void sch__depend_prepare(struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *spec,
+			 Mu__ResolvedParent *const *resolved, size_t count);
+void sch__depend_adopt(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec, const char *letters);
 /* Of an array: tasks whose counterparts (aftercorr) have ended leave the others. J is in all indexes. */
 void sch__depend_apart(struct sch_ev *ev, struct sch_job *j, Mu__ResolvedParent *const *resolved,
 		       size_t count);

@@ -24,6 +24,7 @@
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/het.h"
+#include "sched/job/next_run.h"
 #include "sched/job/resolve.h"
 #include "sched/job/shrink.h"
 #include "sched/job/state_changes.h"
@@ -54,6 +55,7 @@
 #include "sched/state/room.h"
 #include "sched/state/run_history.h"
 #include "sched/state/rows_job.h"
+#include "sched/state/tally.h"
 
 /* ---- small transitions ---- */
 
@@ -65,8 +67,14 @@ void sch__job_set_state(struct sch_ev *ev, struct sch_job *j, uint32_t state)
 	assert(sch__job_transition_allowed(old, state));
 	sch__note_state_change(ev, j, state);
 	sch__job_count(st, j, -1);
+	if (!was)
+		sch__count_submit(st, j, -1);
 	j->state = (uint8_t)state;
+	if (!was)
+		sch__count_submit(st, j, 1);
 	sch__job_count(st, j, 1);
+	if (old == JOB_COMPLETING && sch__rare(j)->licenses && sch__since(st, SCH_LEVEL_COMPLETING_LICENSES))
+		sch__wake(st);
 	sch__resume_follow_state(st, j);
 	sch__service_follow_state(ev, j, old);
 	if (j->array && j->array->throttle && state == JOB_PENDING) /* Another task may run. No row has wake_pos. */
@@ -229,15 +237,18 @@ void sch__job_over(struct sch_ev *ev, struct sch_job *j)
 	if (j->requeue_after && sch__first_part(st, j)) {
 		/* RequeueExit. Until now the run counted as failed, so that a lost node could be blamed. */
 		bool by_code = sch__requeued_by_code(st, j);
+		int64_t limit_sec = j->time_limit_sec;
 		sch__interim_save(ev, &j->rec);
 		sch__job_wait_again(ev, j);
 		if (by_code)
 			j->end_state = JOB_REQUEUED;
+		sch__next_run_settle(ev, j, limit_sec);
 		return;
 	}
 	sch__cron_disable(ev, j);
 	sch__reason(st, j, end_reason(j), sch__text(j->run->end_detail));
 	sch__job_set_state(ev, j, j->end_state);
+	sch__next_run_settle(ev, j, j->time_limit_sec);
 	sch__errands_add(ev, j, sch__mail_array_ended(ev, j));
 	nodes_completing(st, j);
 	count_end(st, j->state);
@@ -462,6 +473,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &run->failed_node);
 	sch__str_drop(st, &run->note);
 	sch__str_drop(st, &run->part_qos);
+	sch__str_drop(st, &run->licenses_at_start);
 	sch__str_drop(st, &run->reclaim.account);
 	forget_interrupted(st, run);
 	sch__fault_forget(&run->recovery);

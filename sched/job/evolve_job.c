@@ -5,6 +5,7 @@
 #include "proto/config/keys.h"
 #include "proto/value/cron.h"
 #include "proto/value/signals.h"
+#include "sched/fault/end_record.h"
 #include "sched/fault/resume.h"
 #include "sched/job/service_request.h"
 #include "sched/job/state_changes.h"
@@ -16,6 +17,7 @@
 #include "sched/job/evolve_job.h"
 #include "sched/job/evolve_update.h"
 #include "sched/job/het.h"
+#include "sched/job/next_run.h"
 #include "sched/job/suspend.h"
 #include "sched/fault/node_loss.h"
 #include "sched/fault/released_policy.h"
@@ -433,6 +435,12 @@ static int check_hold(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 		return sch__refuse(err, MU_EALREADYDONE);
 	if (h->release && j->priority == 0 && j->held_by_admin && !ev->author->operator_)
 		return sch__refuse(err, MU_EPERM);
+	if (h->after_restore || !sch__since(ev->st, SCH_LEVEL_PASSING_STATES))
+		return 0;
+	if (j->state == JOB_COMPLETING && !j->requeue_after && !sch__cron_recurs(ev->st, j))
+		return sch__refuse(err, MU_EALREADYDONE);
+	if (h->release && j->state == JOB_SUSPENDED && !ev->author->operator_)
+		return sch__refuse(err, MU_EPERM);
 	return 0;
 }
 
@@ -539,6 +547,15 @@ static int check_named(const struct sch_state *st, const struct sch_job *j, stru
 	return sch__resv_check(st, sch__text(sch__rare(j)->resv_want), &who, err);
 }
 
+/* Whether J is completing because somebody has requeued it. For a second request it counts as pending, as in Slurm. */
+static bool is_requeued_on_request(const struct sch_state *st, const struct sch_job *j)
+{
+	enum sch_end_cause cause = sch__end_cause(j);
+	bool is_requested = cause == SCH_END_REQUEST || cause == SCH_END_REQUEST_HOLD || j->hold_after;
+
+	return j->state == JOB_COMPLETING && j->requeue_after && is_requested && sch__since(st, SCH_LEVEL_PASSING_STATES);
+}
+
 static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 {
 	if (!sch__may_stop(ev->st, ev->author, j))
@@ -547,14 +564,14 @@ static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 		return 0;
 	if (sch__rare(j)->replica)
 		return mu_fail(err, MU_EDISABLED, "A replica is not requeued; cancel it, and its service adds another one");
-	if (j->state == JOB_PENDING) {
+	if (j->state == JOB_PENDING || is_requeued_on_request(ev->st, j)) {
 		bool never = sch__since(ev->st, SCH_LEVEL_STEP_ENDS) && !sch__job_requeues(ev->st, j);
 
 		return sch__refuse(err, never ? MU_EDISABLED : MU_EPENDING);
 	}
 	if (ev->event->job_requeue->incomplete && j->state == JOB_COMPLETED)
 		return sch__refuse(err, MU_EALREADYDONE);
-	if (j->held_by_admin && !ev->author->operator_)
+	if (j->held_by_admin && !ev->author->operator_ && !sch__since(ev->st, SCH_LEVEL_PASSING_STATES))
 		return sch__refuse(err, MU_EPERM);
 	if (!sch__job_requeues(ev->st, j))
 		return sch__refuse(err, MU_EDISABLED);
@@ -630,7 +647,7 @@ static int check_suspend(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 	const struct sch_alloc *busy;
 	if (!ev->author->operator_)
 		return sch__refuse(err, MU_EPERM);
-	if (j->state == JOB_PENDING)
+	if (j->state == JOB_PENDING || sch__awaits_next_run(ev->st, j))
 		return sch__refuse(err, MU_EPENDING);
 	if (!sch__lives(j))
 		return sch__refuse(err, MU_EALREADYDONE);

@@ -14,6 +14,7 @@
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/evolve_update.h"
+#include "sched/job/next_run.h"
 #include "sched/job/shrink.h"
 #include "sched/job/update_scope.h"
 #include "sched/policy/catalog.h"
@@ -29,9 +30,12 @@
 #include "sched/record/intern.h"
 #include "sched/record/job_rare.h"
 #include "sched/record/merge.h"
+#include "sched/state/licence.h"
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/resv.h"
+#include "sched/state/rows_job.h"
 #include "sched/state/tally.h"
 #include "sched/job/targets.h"
 #include "sched/state/work.h"
@@ -43,7 +47,8 @@ enum {
 	NEVER = 8,
 	RUNS_TOO = 16, /* as RUNS, from SCH_LEVEL_UPDATES on */
 	SHARED = 32,   /* changes in all components of a heterogeneous job */
-	HANG_LIMIT = 64 /* from SCH_LEVEL_PROGRESS on, RUNS | PLAIN | SHARED replace the other bits */
+	HANG_LIMIT = 64, /* from SCH_LEVEL_PROGRESS on, RUNS | PLAIN | SHARED replace the other bits */
+	RUN_HOLDS = 128 /* a running job holds it, and from SCH_LEVEL_RUNNING_UPDATES on can exchange it */
 };
 
 enum { UPDATE_BYTES_PER_UNIT = 64 };
@@ -58,6 +63,8 @@ static const uint8_t rules[] = {
     [PB_JobSpec_begin_usec] = PLAIN | SHARED,
     [PB_JobSpec_deadline_usec] = SHARED,
     [PB_JobSpec_dependency] = SHARED,
+    [PB_JobSpec_licenses] = RUN_HOLDS,
+    [PB_JobSpec_reservation] = RUN_HOLDS,
     [PB_JobSpec_array] = NEVER,
     [PB_JobSpec_hold] = PLAIN | SHARED,
     [PB_JobSpec_priority] = RUNS_TOO | PLAIN | SHARED,
@@ -210,6 +217,8 @@ static int check_fields(struct sch_ev *ev, const struct sch_job *j, struct chang
 		if (rule & OPERATOR && !ev->author->operator_)
 			return sch__refuse(err, MU_EPERM);
 		if (rule & RUNS_TOO && sch__since(ev->st, SCH_LEVEL_UPDATES))
+			rule |= RUNS;
+		if (rule & RUN_HOLDS && j->state == JOB_RUNNING && sch__since(ev->st, SCH_LEVEL_RUNNING_UPDATES))
 			rule |= RUNS;
 		if (j->state != JOB_PENDING && !(rule & RUNS))
 			return sch__refuse(err, MU_ENOTPENDING);
@@ -413,6 +422,77 @@ static int check_running_qos(struct sch_ev *ev, const struct sch_job *j, const s
 	return sch__account_resolve(ev->st, &spec, &owner, &want, err);
 }
 
+/* The owner can only give up all licenses. An operator can also take more than are free. */
+static int check_running_licenses(const struct sch_ev *ev, const struct sch_job *j, const char *licenses, struct mu_err *err)
+{
+	if (!licenses || !*licenses || sch__same(licenses, sch__text(sch__rare(j)->licenses)))
+		return 0;
+	if (sch__lic_check(ev->st, licenses, err))
+		return MU_ELICENSE;
+	return ev->author->operator_ ? 0 : sch__refuse(err, MU_EPERM);
+}
+
+static bool lies_within(const struct sch_job *j, const struct sch_resv *r)
+{
+	for (uint32_t i = 0; i < j->run->alloc_count; i++)
+		if (!j->run->alloc[i].node || !mu_bits_test(&r->nodes, j->run->alloc[i].node->rank))
+			return false;
+	return r->row->active && !r->part_count;
+}
+
+/* A job in a reservation is not preempted and counts under no quota, so its owner cannot claim one elsewhere. */
+static int check_running_reservation(const struct sch_ev *ev, const struct sch_job *j, const char *name, struct mu_err *err)
+{
+	struct sch_resv_asker who;
+
+	if (!name || !*name)
+		return 0;
+	if (!sch__resv(ev->st, name))
+		return sch__refuse(err, MU_ERESERVATION);
+	sch__resv_asker(j, &who);
+	int rc = sch__resv_check(ev->st, name, &who, err);
+	bool is_in_it = sch__same(name, sch__text(sch__rare(j)->resv));
+
+	if (rc || is_in_it || ev->author->operator_ || lies_within(j, sch__resv(ev->st, name)))
+		return rc;
+	return mu_fail(err, MU_EPERM, "%s: reservation %s does not hold the nodes of job %u now; ask an operator", mu_strerror(MU_EPERM), name, j->id);
+}
+
+static int check_running(struct sch_ev *ev, const struct sch_job *j, const struct change *c, struct mu_err *err)
+{
+	int rc = 0;
+
+	if (changes_field(c, PB_JobSpec_licenses))
+		rc = check_running_licenses(ev, j, c->merged->licenses, err);
+	if (!rc && changes_field(c, PB_JobSpec_reservation))
+		rc = check_running_reservation(ev, j, c->merged->reservation, err);
+	if (!rc && changes_field(c, PB_JobSpec_qos))
+		rc = check_running_qos(ev, j, c, err);
+	return rc;
+}
+
+static bool is_same_path(ProtobufCBinaryData a, ProtobufCBinaryData b)
+{
+	return a.len && a.len == b.len && memcmp(a.data, b.data, a.len) == 0;
+}
+
+/* A script that changes its own time limit may name the partition, QOS and files that it has. */
+static void drop_repeated_values(const struct sch_state *st, const struct sch_job *j, const Mu__JobSpec *old, Mu__JobSpec *spec)
+{
+	if (j->state == JOB_PENDING || !sch__since(st, SCH_LEVEL_RUNNING_UPDATES))
+		return;
+	if (spec->n_partition == 1 && j->shape->part_count == 1 && sch__same(spec->partition[0], sch__text(j->partition)))
+		spec->n_partition = 0;
+	if (spec->qos && sch__same(spec->qos, sch__text(j->qos)))
+		spec->qos = NULL;
+	if (is_same_path(spec->std_in, old->std_in))
+		spec->has_std_in = false;
+	if (is_same_path(spec->std_out, old->std_out))
+		spec->has_std_out = false;
+	if (is_same_path(spec->std_err, old->std_err))
+		spec->has_std_err = false;
+}
+
 /* A time limit that only stood for a limit of the QOS or account is derived again, unless the update sets one. */
 static void forget_cut_limit(const struct sch_job *j, struct change *c)
 {
@@ -468,6 +548,12 @@ static int check_node_gpus(const struct sch_ev *ev, const struct sch_job *j, str
 
 static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct mu_err *err)
 {
+	struct sch_job requeued;
+
+	if (sch__awaits_next_run(ev->st, j)) {
+		requeued = sch__next_run_view(j);
+		j = &requeued;
+	}
 	if (!sch__may_act(ev, j))
 		return sch__refuse(err, MU_EPERM);
 	if (mu_job_state_ended(j->state) || j->state == JOB_COMPLETING)
@@ -479,6 +565,7 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 		return rc;
 	if (j->state != JOB_PENDING && c->spec.ntasks == j->ntasks && sch__since(ev->st, SCH_LEVEL_UPDATE_CHECKS))
 		SCH_SET(&c->spec, ntasks, 0); /* It has that many already. */
+	drop_repeated_values(ev->st, j, old, &c->spec);
 	merge(ev, c, old);
 	if (cleared(c->asked, PB_JobSpec_time_limit_sec) && !ev->author->operator_)
 		return sch__refuse(err, MU_EPERM); /* No limit is a longer one. */
@@ -490,9 +577,9 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 		forget_cut_limit(j, c);
 	if (!rc && changes_field(c, PB_JobSpec_wckey))
 		rc = sch__wckey_resolve(ev->st, sch__text(j->who->user), c->merged->wckey, ev->arena, (const char **)&c->merged->wckey, err);
-	if (!rc && j->state != JOB_PENDING && changes_field(c, PB_JobSpec_qos))
-		return check_running_qos(ev, j, c, err);
-	if (rc || j->state != JOB_PENDING || !c->placing_count)
+	if (!rc && j->state != JOB_PENDING)
+		return check_running(ev, j, c, err);
+	if (rc || !c->placing_count)
 		return rc;
 	if (j->het_count && sch__names_several_qos(ev->st, &c->spec))
 		return sch__refuse(err, MU_EQOS);
@@ -588,7 +675,9 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	const Mu__JobSpec *s = &c->spec;
 	bool rank = s->has_priority || s->has_nice || s->has_hold || s->has_site_factor;
 	bool depends = changes_field(c, PB_JobSpec_dependency);
-	uint32_t priority = j->priority;
+	uint32_t priority = j->priority, reason = j->reason;
+	bool stays_held = !priority && !s->has_priority && !s->has_hold && sch__since(st, SCH_LEVEL_PASSING_STATES);
+	const char *detail = j->reason_detail ? mu_arena_strdup(ev->arena, j->reason_detail->text) : NULL;
 	if (c->asked->accrue_again && j->eligible_usec && j->eligible_usec < ev->now)
 		rank = true;
 	sch__queue_out(st, j);
@@ -617,14 +706,15 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	sch__queue_in(st, j);
 	sch__due_set(st, j);
 	sch__job_rank(ev, j, priority, admin_holds(ev, j, s));
+	if (stays_held && detail && reason != REASON_PartitionConfig) /* It still says why the job is held. */
+		sch__reason(st, j, reason, detail);
 	if (depends) {
 		sch__depend_apart(ev, j, c->asked->resolved, c->asked->n_resolved);
 		sch__depend_kill(ev, j);
 	}
 }
 
-/* The place at the head of the queue is for the request that a node interrupted, not for a new one. */
-static void leave_head_of_queue(struct sch_ev *ev, const struct sch_job *j)
+void sch__leave_head_of_queue(struct sch_ev *ev, const struct sch_job *j)
 {
 	sch__resume_give_up(ev->st, j);
 	for (uint32_t k = 0; k < sch__het_size(j) && sch__since(ev->st, SCH_LEVEL_RESUME); k++) {
@@ -677,20 +767,77 @@ static void note_granted_limit(const struct sch_ev *ev, struct sch_job *j, const
 		j->limit_granted = false;
 }
 
+static void update_next_run(struct sch_ev *ev, struct sch_job *j, struct change *c)
+{
+	const Mu__JobSpec *s = &c->spec;
+	struct sch_job *next = sch__next_run_open(ev->st, j);
+
+	note_granted_limit(ev, next, c);
+	sch__spec_set_secrets(c->merged, sch__spec_open(j->spec, ev->arena));
+	if (c->resolved)
+		sch__job_apply(ev->st, next, c->merged, &c->want);
+	else
+		sch__job_swap_spec(ev->st, next, c->merged);
+	if (s->has_begin_usec || c->asked->begin_now)
+		next->eligible_usec = c->asked->begin_now ? ev->now : MU_MAX(s->begin_usec, ev->now);
+	if (changes_field(c, PB_JobSpec_dependency))
+		sch__depend_prepare(ev, j, c->merged, c->asked->resolved, c->asked->n_resolved);
+	sch__next_run_close(ev->st, j);
+	if (!s->has_priority && !s->has_hold)
+		return;
+	j->hold_after = j->held_after_restore = false;
+	sch__job_rank(ev, j, new_priority(ev, j, c), admin_holds(ev, j, s));
+	j->special_exit = j->special_exit && !j->priority;
+}
+
+/* Gives running J the spec of C, with its licenses and its reservation. */
+static void exchange_holdings(struct sch_state *st, struct sch_job *j, const struct change *c)
+{
+	struct sch_run *run = j->run;
+
+	sch__due_clear(st, j);
+	sch__lic_count(st, j, -1);
+	sch__resv_count(st, j, -1);
+	sch__resv_ref(st, j, -1);
+	if (changes_field(c, PB_JobSpec_licenses) && !run->licenses_changed) {
+		run->licenses_changed = true;
+		sch__str_set(st, &run->licenses_at_start, sch__text(sch__rare(j)->licenses));
+	}
+	sch__job_swap_spec(st, j, c->merged);
+	if (changes_field(c, PB_JobSpec_reservation)) {
+		const struct sch_str *name = sch__rare(j)->resv_want;
+
+		sch__job_set_resv(st, j, sch__text(name));
+		run->resv_end_usec = name ? sch__resv_job_end(st, sch__resv(st, name->text)) : 0;
+	}
+	sch__resv_ref(st, j, 1);
+	sch__resv_count(st, j, 1);
+	sch__lic_count(st, j, 1);
+	sch__due_set(st, j);
+	sch__wake(st);
+}
+
 static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 {
 	sch__touch(ev->st, &j->rec);
 	sch__job_note_change(ev, j);
+	if (j->state == JOB_COMPLETING) {
+		update_next_run(ev, j, c);
+		return;
+	}
 	note_granted_limit(ev, j, c);
 	if (j->state == JOB_PENDING) {
 		if ((c->resolved || c->spec.has_begin_usec) && !ev->author->operator_)
-			leave_head_of_queue(ev, j);
+			sch__leave_head_of_queue(ev, j);
 		update_waiting(ev, j, c);
 		return;
 	}
 	keep_name_at_start(ev, j, c);
 	keep_borrow_choice(ev->st, j, c->merged);
-	sch__job_swap_spec(ev->st, j, c->merged);
+	if (changes_field(c, PB_JobSpec_licenses) || changes_field(c, PB_JobSpec_reservation))
+		exchange_holdings(ev->st, j, c);
+	else
+		sch__job_swap_spec(ev->st, j, c->merged);
 	rename_job(ev->st, j, c);
 	if (c->spec.has_time_limit_sec)
 		set_limit(ev, j, c->spec.time_limit_sec);

@@ -61,7 +61,8 @@ int sch__shrink_check(struct sch_ev *ev, const struct sch_job *j, uint32_t count
 	bool names_only_count = !nodes && j->state != JOB_COMPLETING && sch__since(ev->st, SCH_LEVEL_UPDATE_CHECKS);
 	if (names_only_count && count > j->run->alloc_count)
 		return sch__refuse(err, MU_ENOTSUPPORTED);
-	if (names_only_count && count == j->run->alloc_count && j->state == JOB_SUSPENDED)
+	bool is_configuring = j->errands & SCH_ERRANDS_BEFORE && sch__since(ev->st, SCH_LEVEL_RUNNING_UPDATES);
+	if (names_only_count && count == j->run->alloc_count && (j->state == JOB_SUSPENDED || is_configuring))
 		return 0; /* Nothing changes. */
 	if (j->state != JOB_RUNNING)
 		return sch__refuse(err, j->state == JOB_SUSPENDED ? MU_ESUSPENDED : MU_EALREADYDONE);

@@ -7,6 +7,7 @@
 #include "proto/base/compare.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/account_rows.h"
+#include "sched/policy/limit_reason.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
@@ -22,29 +23,6 @@
 #define MINUTE_USEC (60 * SCH_USEC)
 
 /* ---- limits ---- */
-
-static const struct {
-	uint16_t assoc, qos;
-} reasons[SCH_LIMITS] = {
-#define MU_LIMIT_PLAIN(id, field, owners, names, heading, width, kind, assoc_reason, qos_reason, ...) \
-	[SCH_LIMIT_##id] = {REASON_##assoc_reason, REASON_##qos_reason},
-#define MU_LIMIT_TRES(id, field, owners, names, heading, width, assoc_reason, qos_reason, ...) \
-	[SCH_LIMIT_##id] = {REASON_##assoc_reason, REASON_##qos_reason},
-#include "proto/value/limits.def"
-};
-
-static uint32_t reason_of(const struct sch_state *st, const struct sch_spot *s, uint32_t limit, uint32_t tres)
-{
-	uint32_t first = s->kind == 'A' ? reasons[limit].assoc : reasons[limit].qos;
-	if (tres == SCH_TRES_MAX)
-		return first;
-	return first + (tres == SCH_TRES_CPU					 ? 0
-			: tres == SCH_TRES_MEM					 ? 1
-			: tres == SCH_TRES_NODE					 ? 2
-			: tres == SCH_TRES_BILLING				 ? 4
-			: strncmp(st->accounts.tres_name[tres], "gres/", 5) == 0 ? 3
-										 : 5);
-}
 
 struct asked {
 	const struct sch_state *st;
@@ -101,7 +79,7 @@ static uint32_t holds(struct asked *q, const struct sch_spot *s, uint32_t limit,
 {
 	q->spot = s;
 	q->cap = (struct sch_cap){.limit = (uint8_t)limit, .tres = (uint8_t)tres, .count = count};
-	return reason_of(q->st, s, limit, tres);
+	return sch__limit_reason(q->st, s, limit, tres);
 }
 
 static bool first(struct asked *q, uint32_t limit, uint32_t tres)
@@ -320,7 +298,7 @@ static void add_headroom(const struct asked *q, const struct sch_spot *s, struct
 	const char *user = s->kind == 'A' ? sch__assoc(q->st, s->id)->row->user : NULL;
 	list->v[list->count++] = (struct sch_headroom){.tally = s->tally,
 						       .tres = cap.tres,
-						       .reason = reason_of(q->st, s, cap.limit, cap.tres),
+						       .reason = sch__limit_reason(q->st, s, cap.limit, cap.tres),
 						       .cap = cap.count,
 						       .left = cap.count - used,
 						       .of_assoc = s->kind == 'A',
@@ -765,6 +743,11 @@ int64_t sch__limits_due(const struct sch_state *st)
 
 /* ---- submission ---- */
 
+static int64_t submitted(const struct sch_spot *s)
+{
+	return s->tally ? s->tally->submits - s->tally->leaving : 0;
+}
+
 /* MORE jobs: each task of an array counts. */
 static uint32_t submits(const struct asked *q, uint32_t n, int64_t more)
 {
@@ -775,16 +758,16 @@ static uint32_t submits(const struct asked *q, uint32_t n, int64_t more)
 		uint32_t limit = s->kind == 'U'	  ? SCH_LIMIT_MAX_SUBMIT_USER
 				 : s->kind == 'C' ? SCH_LIMIT_MAX_SUBMIT_ACCOUNT
 						  : SCH_LIMIT_GRP_SUBMIT;
-		if (cap[limit] >= 0 && (s->tally ? s->tally->submits : 0) + more > cap[limit] &&
+		if (cap[limit] >= 0 && submitted(s) + more > cap[limit] &&
 		    !overruled(q, s, limit, SCH_TRES_MAX))
-			return reason_of(q->st, s, limit, SCH_TRES_MAX);
+			return sch__limit_reason(q->st, s, limit, SCH_TRES_MAX);
 		if (s->kind != 'A')
 			continue;
 		leaf = leaf ? leaf : s;
 		if (own || cap[SCH_LIMIT_MAX_SUBMIT] < 0)
 			continue;
 		own = true;
-		if (leaf->tally->submits + more > cap[SCH_LIMIT_MAX_SUBMIT] &&
+		if (submitted(leaf) + more > cap[SCH_LIMIT_MAX_SUBMIT] &&
 		    !overruled(q, leaf, SCH_LIMIT_MAX_SUBMIT_USER, SCH_TRES_MAX))
 			return REASON_AssocMaxSubmitJobLimit;
 	}
@@ -799,7 +782,7 @@ static uint32_t beyond_group(const struct asked *q, const struct sch_spot *s)
 	for (uint32_t i = 0; i < s->caps->count; i++) {
 		struct sch_cap c = cap_at(q, s, i);
 		if (cap_over(q, &idle, NULL, &c) && !overruled(q, s, c.limit, c.tres))
-			return reason_of(q->st, s, c.limit, c.tres);
+			return sch__limit_reason(q->st, s, c.limit, c.tres);
 	}
 	return REASON_None;
 }

@@ -153,7 +153,7 @@ struct sch_lic_change {
 	int64_t count; /* negative if they are given back */
 };
 
-/* A job that is past its limit has its licenses until it is gone. */
+/* A job that is completing or past its limit has its licenses until it is gone. */
 static void running_licenses(struct sch_line *line)
 {
 	struct mu_map_walk walk;
@@ -163,6 +163,10 @@ static void running_licenses(struct sch_line *line)
 	mu_map_walk_from_u64(&walk, &line->st->running, 0);
 	for (const struct sch_job *j; (j = mu_map_walk_next_u64(&walk, &end));)
 		sch__line_lic(line, j, 0, (int64_t)end > line->now_usec ? (int64_t)end : line->now_usec + 1, NULL);
+	mu_map_walk_from_u64(&walk, &line->st->ending, 0);
+	for (const struct sch_job *j; (j = mu_map_walk_next_u64(&walk, &end));)
+		if (sch__holds_licenses(line->st, j))
+			sch__line_lic(line, j, 0, line->now_usec + 1, NULL);
 }
 
 void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_usec, int64_t until_usec,
@@ -229,7 +233,8 @@ static uint64_t lic_taken(void *arg, const struct sch_lic_ask *ask)
 	bool rises = false;
 
 	for (const struct sch_job *j = sch__keeper_next(line->st, NULL); j; j = sch__keeper_next(line->st, j))
-		used += keeps_licenses(s, j) ? sch__lic_of(j, ask) : 0;
+		if (keeps_licenses(s, j) && !sch__holds_licenses(line->st, j))
+			used += sch__lic_of(j, ask);
 	for (const struct sch_line_lic *l = line->lic; l; l = l->next, ++*line->steps) {
 		if (l->dead || keeps_licenses(s, l->job))
 			continue;

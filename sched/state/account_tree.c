@@ -164,6 +164,7 @@ static void add_tally(struct sch_state *st, struct sch_tally *to, const struct s
 	to->accruing += sign * from->accruing;
 	to->jobs += sign * from->jobs;
 	to->submits += sign * from->submits;
+	to->leaving += sign * from->leaving;
 	if (from->count > to->count) {
 		to->item = sch__grow(st, to->item, to->count * sizeof(to->item[0]),
 				     from->count * sizeof(to->item[0]));

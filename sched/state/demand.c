@@ -272,17 +272,25 @@ static void demand_allocs(const struct sch_state *st, const struct sch_alloc *a,
 	}
 }
 
+/* As in Slurm, limits and the bill count the licenses with which a run started. */
+static const char *counted_licenses(const struct sch_job *j)
+{
+	bool has_changed = j->state != JOB_PENDING && j->run && j->run->licenses_changed;
+
+	return sch__text(has_changed ? j->run->licenses_at_start : sch__rare(j)->licenses);
+}
+
 void sch__demand_allocs(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			const struct sch_alloc *a, uint32_t count, struct sch_demand *ret)
 {
 	demand_allocs(st, a, count, ret);
-	want_licences(st, ret, sch__text(sch__rare(j)->licenses));
+	want_licences(st, ret, counted_licenses(j));
 	bill(st, p, ret);
 }
 
 void sch__demand_running(const struct sch_state *st, const struct sch_job *j, struct sch_demand *ret)
 {
 	demand_allocs(st, j->run->alloc, j->run->alloc_count, ret);
-	want_licences(st, ret, sch__text(sch__rare(j)->licenses));
+	want_licences(st, ret, counted_licenses(j));
 	ret->v[SCH_TRES_BILLING] = ret->node[SCH_TRES_BILLING] = (int64_t)j->run->billing;
 }

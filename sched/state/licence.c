@@ -98,6 +98,12 @@ void sch__lic_free(struct sch_state *st)
 	mu_map_clear(&st->lics);
 }
 
+/* Whether the word at NAME, whose count has read as 0, says so. Slurm also takes a missing count for 0. */
+static bool asks_for_none(const char *name, size_t len)
+{
+	return strcspn(name, ",;") == len + 1 + strspn(name + len + 1, "0");
+}
+
 int sch__lic_check(const struct sch_state *st, const char *text, struct mu_err *err)
 {
 	const char *name;
@@ -106,9 +112,18 @@ int sch__lic_check(const struct sch_state *st, const char *text, struct mu_err *
 	if (strchr(text, '|'))
 		return mu_fail(err, MU_ELICENSE,
 			       "Invalid license specification: a choice of licenses (|) is not supported; request one of them");
-	while (next_word(&text, &name, &len, &count)) {
+	for (const char *rest = text; next_word(&rest, &name, &len, &count);) {
 		const struct sch_lic *l = len <= SCH_KEY_MAX ? find(st, name, len) : NULL;
-		if (!len || !count || !l || count > l->total || ++words > SCH_LICS_PER_JOB)
+		bool is_valid = count > 0;
+
+		if (sch__since(st, SCH_LEVEL_ZERO_LICENSES)) {
+			if (*name == ',')
+				continue;
+			is_valid = is_valid || asks_for_none(name, len);
+			if (l && count <= l->total)
+				count = sch__lic_asked(text, &(struct sch_lic_ask){.name = name, .len = (uint32_t)len});
+		}
+		if (!len || !is_valid || !l || count > l->total || ++words > SCH_LICS_PER_JOB)
 			return sch__refuse(err, MU_ELICENSE);
 	}
 	return 0;
@@ -122,7 +137,7 @@ uint32_t sch__lic_parse(const char *text, struct mu_arena *arena, struct sch_lic
 	*ret = mu_arena_alloc(arena, SCH_LICS_PER_JOB * sizeof(**ret));
 	while (n < SCH_LICS_PER_JOB && next_word(&text, &name, &len, &count)) {
 		uint32_t i = 0;
-		if (!len || len > SCH_KEY_MAX)
+		if (!len || !count || len > SCH_KEY_MAX)
 			continue;
 		while (i < n && !((*ret)[i].len == len && memcmp((*ret)[i].name, name, len) == 0))
 			i++;
@@ -149,12 +164,17 @@ uint32_t sch__lic_of(const struct sch_job *j, const struct sch_lic_ask *ask)
 	return sch__rare(j)->licenses ? sch__lic_asked(sch__rare(j)->licenses->text, ask) : 0;
 }
 
+bool sch__holds_licenses(const struct sch_state *st, const struct sch_job *j)
+{
+	return sch__lives(j) || (j->state == JOB_COMPLETING && sch__since(st, SCH_LEVEL_COMPLETING_LICENSES));
+}
+
 void sch__lic_count(struct sch_state *st, const struct sch_job *j, int sign)
 {
 	const char *text = sch__text(sch__rare(j)->licenses), *name;
 	size_t len;
 	uint32_t count;
-	if (j->state != JOB_RUNNING && j->state != JOB_SUSPENDED)
+	if (!sch__holds_licenses(st, j))
 		return;
 	while (next_word(&text, &name, &len, &count))
 		if (len && len <= SCH_KEY_MAX) {

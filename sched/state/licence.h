@@ -14,6 +14,8 @@ uint32_t sch__lic_parse(const char *text, struct mu_arena *arena,
 			struct sch_lic_ask **ret); /* names borrowed */
 uint32_t sch__lic_of(const struct sch_job *j, const struct sch_lic_ask *ask);
 uint32_t sch__lic_asked(const char *text, const struct sch_lic_ask *ask); /* the same of a list, as written */
+/* Its processes may have them until it has completed. */
+bool sch__holds_licenses(const struct sch_state *st, const struct sch_job *j);
 void sch__lic_count(struct sch_state *st, const struct sch_job *j, int sign); /* J's state changes */
 /* How many of ASK are taken; NULL: as State has it. */
 typedef uint64_t (*sch_lic_taken)(void *arg, const struct sch_lic_ask *ask);

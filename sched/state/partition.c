@@ -45,10 +45,8 @@ int sch__part_admits(const struct sch_state *st, const struct sch_part *p, const
 	return sch__part_admits_qos(p, qos) ? 0 : MU_EQOS;
 }
 
-void sch__part_refs(struct sch_state *st, const struct sch_job *j, int sign)
+void sch__named_part_refs(struct sch_state *st, const struct sch_job *j, int sign)
 {
-	sch__count_submit(st, j, sign);
-	sch__resv_ref(st, j, sign);
 	for (uint32_t i = 0; i < j->shape->part_count; i++) {
 		struct sch_part *p = sch__part(st, j->shape->part[i]->text);
 		if (p)
@@ -56,14 +54,17 @@ void sch__part_refs(struct sch_state *st, const struct sch_job *j, int sign)
 	}
 }
 
+void sch__part_refs(struct sch_state *st, const struct sch_job *j, int sign)
+{
+	sch__count_submit(st, j, sign);
+	sch__resv_ref(st, j, sign);
+	sch__named_part_refs(st, j, sign);
+}
+
 void sch__job_split_refs(struct sch_state *st, const struct sch_job *j)
 {
 	sch__resv_ref(st, j, 1);
-	for (uint32_t i = 0; i < j->shape->part_count; i++) {
-		struct sch_part *p = sch__part(st, j->shape->part[i]->text);
-		if (p)
-			p->job_refs++;
-	}
+	sch__named_part_refs(st, j, 1);
 }
 
 void sch__job_part_refs(struct sch_state *st, const struct sch_job *j, int sign)

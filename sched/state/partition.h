@@ -14,6 +14,8 @@ void sch__job_split_refs(struct sch_state *st, const struct sch_job *j); /* J wa
 bool sch__listed(char *const *list, size_t count, const char *word);
 /* Whether AllowGroups of the partition CONF admits USER, whose groups must be named. */
 bool sch__part_allows_groups(const Mu__PartitionConf *conf, const Mu__Author *user);
+/* Only keeps the partitions that J names from being removed. */
+void sch__named_part_refs(struct sch_state *st, const struct sch_job *j, int sign);
 void sch__part_refs(struct sch_state *st, const struct sch_job *j, int sign);
 
 #endif

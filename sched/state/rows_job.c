@@ -149,6 +149,8 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, run_mem_gpu_mib, run->mem_gpu_mib);
 	SCH_SET(row, usage_factor_milli, run->usage_factor_milli);
 	row->part_qos = (char *)sch__text(run->part_qos);
+	SCH_SET(row, licenses_changed, run->licenses_changed);
+	row->licenses_at_start = (char *)sch__text(run->licenses_at_start);
 	SCH_SET(row, finished_late, run->finished_late);
 	if (run->interrupted.start_usec) {
 		Mu__InterruptedRun *was = row->interrupted = mu_arena_alloc(arena, sizeof(*was));
@@ -239,6 +241,30 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	row->job_key.len = j->job_key_len;
 }
 
+void sch__spec_set_secrets(Mu__JobSpec *spec, const Mu__JobSpec *from)
+{
+	spec->has_env_hash = from->has_env_hash;
+	spec->env_hash = from->env_hash;
+	spec->n_argv = from->n_argv;
+	spec->argv = from->argv;
+	spec->export = from->export;
+	spec->submit_line = from->submit_line;
+}
+
+/* Readers do not mask what is packed, so it has no secrets. Those of the job's own spec apply. */
+static void next_run_row(const struct sch_job *next, Mu__JobRow *row, struct mu_arena *arena)
+{
+	static const Mu__JobSpec none = MU__JOB_SPEC__INIT;
+	Mu__JobRow own = MU__JOB_ROW__INIT;
+
+	plain_row(next, &own);
+	own.spec = sch__spec_open(next->spec, arena);
+	sch__spec_set_secrets(own.spec, &none);
+	row->has_next_run = true;
+	row->next_run.data = mu_arena_alloc(arena, mu__job_row__get_packed_size(&own));
+	row->next_run.len = mu__job_row__pack(&own, row->next_run.data);
+}
+
 static void fill(const struct sch_job *j, Mu__JobRow *row, struct mu_arena *arena)
 {
 	mu__job_row__init(row);
@@ -246,6 +272,8 @@ static void fill(const struct sch_job *j, Mu__JobRow *row, struct mu_arena *aren
 	sch__job_array_row(j, row, arena);
 	if (j->run)
 		run_row(j->run, row, arena);
+	if (j->run && j->run->next)
+		next_run_row(j->run->next, row, arena);
 }
 
 static void put_varint(struct mu_buf *out, uint64_t v)
@@ -319,6 +347,9 @@ static void run_free(struct sch_state *st, struct sch_run *run)
 	sch__signals_free(st, run);
 	sch__str_drop(st, &run->note);
 	sch__str_drop(st, &run->part_qos);
+	sch__str_drop(st, &run->licenses_at_start);
+	if (run->next)
+		sch__job_free(st, run->next);
 	sch__str_drop(st, &run->reclaim.account);
 	sch__str_drop(st, &run->interrupted.partition);
 	sch__str_drop(st, &run->interrupted.reservation);
@@ -430,6 +461,8 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->mem_gpu_mib = row->run_mem_gpu_mib;
 	run->usage_factor_milli = row->usage_factor_milli;
 	run->part_qos = sch__str(st, row->part_qos);
+	run->licenses_changed = row->licenses_changed;
+	run->licenses_at_start = sch__str(st, row->licenses_at_start);
 	run->finished_late = row->finished_late;
 	const Mu__InterruptedRun *was = row->interrupted;
 	if (was)
@@ -543,6 +576,33 @@ static struct sch_spec *load_spec(struct sch_state *st, const Mu__JobRow *row, s
 	return likely;
 }
 
+static void load_job(struct sch_state *st, struct sch_job *j, const Mu__JobRow *row, const struct sch_job *before)
+{
+	j->spec = load_spec(st, row, before->spec);
+	j->limit_given = row->spec->has_time_limit_sec;
+	j->borrow_choice = sch__borrow_choice(row->spec);
+	j->qos_granted = row->spec->qos_granted;
+	j->several_qos = row->spec->qos && strchr(row->spec->qos, ',');
+	j->wait_nodes = row->spec->wait_all_nodes;
+	sch__job_set_time_bounds(st, j, row->spec);
+	sch__job_set_wishes(st, j, row->spec);
+	j->who = load_owner(st, row, before->who);
+	load_plain(st, j, row, before);
+}
+
+static int load_next_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *row, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	Mu__JobRow *next = (Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row->next_run.data, row->next_run.len, &arena);
+
+	if (!next || !next->spec || !next->spec->n_partition || !j->run || j->state != JOB_COMPLETING)
+		return mu_fail(err, MU_ECORRUPT, "job row %u: a malformed next run, or one of a job that is not completing", j->id);
+	sch__spec_set_secrets(next->spec, row->spec);
+	j->run->next = mu_pool_get(&st->job_pool);
+	load_job(st, j->run->next, next, j);
+	return 0;
+}
+
 /* The result may be NULL. It lasts until another spec is decoded. */
 static Mu__JobSpec *decode_spec(struct sch_scratch *scratch, struct mu_view packed)
 {
@@ -604,16 +664,7 @@ int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *er
 	j->rec.kind = SCH_ROW_JOB;
 	j->rec.change = UINT32_MAX;
 	j->id = row->id;
-	j->spec = load_spec(st, row, before->spec);
-	j->limit_given = row->spec->has_time_limit_sec;
-	j->borrow_choice = sch__borrow_choice(row->spec);
-	j->qos_granted = row->spec->qos_granted;
-	j->several_qos = row->spec->qos && strchr(row->spec->qos, ',');
-	j->wait_nodes = row->spec->wait_all_nodes;
-	sch__job_set_time_bounds(st, j, row->spec);
-	sch__job_set_wishes(st, j, row->spec);
-	j->who = load_owner(st, row, before->who);
-	load_plain(st, j, row, before);
+	load_job(st, j, row, before);
 	sch__jobs_add(st, j);
 	int rc = sch__array_join(st, j, row, err);
 	if (rc)
@@ -625,5 +676,5 @@ int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *er
 				       "job row %u: an allocation on a node or device that State lacks",
 				       j->id);
 	}
-	return 0;
+	return row->has_next_run ? load_next_run(st, j, row, err) : 0;
 }

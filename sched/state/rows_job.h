@@ -6,6 +6,8 @@
 
 void sch__job_pack(const struct sch_job *j, struct mu_buf *out);
 Mu__JobRow *sch__job_row(const struct sch_job *j, struct mu_arena *arena); /* complete, spec opened */
+/* Gives SPEC those fields of FROM that can have the values of variables. It borrows them. */
+void sch__spec_set_secrets(Mu__JobSpec *spec, const Mu__JobSpec *from);
 Mu__AllocNode *sch__alloc_row(const struct sch_alloc *a, struct mu_arena *arena);
 /* For sch__job_load, in scratch memory. NULL if ROW is malformed. */
 Mu__JobRow *sch__job_decode(struct sch_state *st, struct mu_view row);

@@ -16,6 +16,7 @@ void sch__submit_group_of(const struct sch_job *j, struct sch_submit_group *ret)
 		ret->part[ret->part_count++] = j->shape->part[i]->text;
 	ret->submits = j->tasks ? j->tasks->total : 1;
 	ret->accruing = j->accrue_usec > 0 ? 1 : 0;
+	ret->leaving = false;
 }
 
 static void put_name(struct mu_buf *key, const char *name)
@@ -31,6 +32,7 @@ void sch__submit_groups_count(struct sch_state *st, const struct sch_submit_grou
 	uintptr_t amount = (uintptr_t)jobs->submits << 32 | jobs->accruing;
 
 	mu_buf_reset(key);
+	put_name(key, jobs->leaving ? "leaving" : NULL);
 	put_name(key, jobs->user);
 	put_name(key, jobs->account);
 	put_name(key, jobs->qos);
@@ -64,6 +66,7 @@ bool sch__submit_groups_next(const struct sch_state *st, struct sch_submit_group
 		return false;
 	const char *rest = (const char *)walk->key, *end = rest + walk->len;
 
+	ret->leaving = take_name(&rest) != NULL;
 	ret->user = take_name(&rest);
 	ret->account = take_name(&rest);
 	ret->qos = take_name(&rest);

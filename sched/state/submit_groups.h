@@ -11,9 +11,10 @@ struct sch_submit_group {
 	const char *part[SCH_PARTS_PER_JOB];
 	uint32_t part_count;
 	uint32_t submits, accruing; /* as in struct sch_tally */
+	bool leaving;		    /* they are completing */
 };
 
-/* J by itself. */
+/* J by itself, as a pending job. */
 void sch__submit_group_of(const struct sch_job *j, struct sch_submit_group *ret);
 /* Adds JOBS to their group, or with a negative SIGN takes them out. */
 void sch__submit_groups_count(struct sch_state *st, const struct sch_submit_group *jobs, int sign);

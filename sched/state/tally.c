@@ -5,6 +5,7 @@
 #include "sched/state/demand.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
+#include "sched/state/licence.h"
 #include "sched/record/intern.h"
 #include "sched/state/tally.h"
 #include "sched/state/submit_groups.h"
@@ -118,6 +119,8 @@ static void add_submits(struct sch_state *st, struct sch_spot *v, uint32_t n, co
 		struct sch_tally *t = tally_of(st, &v[i]);
 		assert(sign > 0 || t->submits >= jobs->submits);
 		t->submits += (uint32_t)sign * jobs->submits;
+		if (jobs->leaving)
+			t->leaving += (uint32_t)sign * jobs->submits;
 		t->accruing += (uint32_t)sign * jobs->accruing;
 		tally_drop(st, &v[i]);
 	}
@@ -129,7 +132,7 @@ static struct sch_qos *qos_of_part(const struct sch_state *st, const char *name)
 	return p ? partition_qos(st, p->row->conf->qos) : NULL;
 }
 
-/* Beside its own QOS a job counts in that of each partition which it names, once in each. */
+/* Beside its own QOS a job counts in that of each partition of the group, once in each. */
 static void count_in_partition_qos(struct sch_state *st, const struct sch_submit_group *jobs, int sign)
 {
 	struct sch_spot v[SCH_SPOTS];
@@ -152,11 +155,48 @@ void sch__count_submit_group(struct sch_state *st, uint32_t assoc, const struct 
 	count_in_partition_qos(st, jobs, sign);
 }
 
+/* A completing job that is requeued counts like a pending one, with the request of its next run. */
+static void count_next_run(struct sch_state *st, const struct sch_job *j, int sign)
+{
+	const struct sch_job *next = j->run->next ? j->run->next : j;
+	struct sch_submit_group one;
+
+	if (next == j && !j->requeue_after)
+		return;
+	sch__submit_group_of(next, &one);
+	one.accruing = 0;
+	one.leaving = !j->requeue_after;
+	sch__count_submit_group(st, next->assoc, &one, sign);
+}
+
 void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign)
 {
+	bool has_started = sch__lives(j) || j->state == JOB_COMPLETING;
 	struct sch_submit_group one;
+
 	sch__submit_group_of(j, &one);
+	if (has_started && sch__since(st, SCH_LEVEL_SUBMIT_COUNTS)) {
+		one.part[0] = sch__text(j->partition);
+		one.part_count = one.part[0] ? 1 : 0;
+		one.leaving = j->state == JOB_COMPLETING;
+	}
 	sch__count_submit_group(st, j->assoc, &one, sign);
+	if (one.leaving)
+		count_next_run(st, j, sign);
+}
+
+void sch__recount_started(struct sch_state *st, int sign)
+{
+	const struct mu_map *started[] = {&st->living, &st->ending};
+
+	for (size_t i = 0; i < sizeof started / sizeof *started; i++) {
+		uint64_t id = 0;
+
+		for (const struct sch_job *j; (j = mu_map_next_u64(started[i], id + 1, &id));) {
+			sch__count_submit(st, j, sign);
+			sch__lic_count(st, j, sign);
+		}
+	}
 }
 
 static int64_t end_sec(int64_t now_usec, int64_t limit_sec)

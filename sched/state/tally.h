@@ -39,6 +39,8 @@ int64_t sch__nodes_with(const struct sch_extra *extra, const struct sch_spot *s,
 void sch__nodes_of(const struct sch_state *st, const struct sch_extra *extra, const struct sch_spot *s,
 		   struct mu_bits *ret);
 
+/* A pending job counts in each of its partitions, and one that has started only in the partition that it got. So the
+ * caller counts J out before its state or its requeue_after changes, and in again afterwards. */
 void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign);
 /* The same for several jobs of one association at once. */
 void sch__count_submit_group(struct sch_state *st, uint32_t assoc, const struct sch_submit_group *jobs, int sign);
@@ -48,6 +50,7 @@ void sch__count_pause(struct sch_state *st, struct sch_job *j, int sign);
 /* Each of these is called with -1 before and with 1 after a change of where jobs count, or of what is counted of them.
  * No row changes, and no job may change in between. None visits a pending job. */
 void sch__recount_running(struct sch_state *st, int sign);		/* the list of TRES */
+void sch__recount_started(struct sch_state *st, int sign);		/* the feature version */
 void sch__recount_partition_qos(struct sch_state *st, int sign);	/* the QOS of partitions */
 void sch__recount_qos(struct sch_state *st, const char *qos, int sign); /* a new QOS, which may be named already */
 /* Counts it as started within the pass. */
