@@ -67,6 +67,7 @@ echo "${0##*/}" >>calls
 [[ $* =~ \<[0-9a-f]+\> ]] && end=$BASH_REMATCH
 case "${0##*/} $*" in
 *--version) echo slurm 26.05.3 ;;
+"sacctmgr show config") printf 'SlurmDBD configuration:\nPrivateData = none\n' ;;
 *config) printf '\nClusterName = old\nMaxJobId = 9999999\nNEXT_JOB_ID = 3000000\n' ;;
 *"show qos"*) printf 'Name|Descr\nnormal|normal\n' ;;
 *association*) echo 'root||'; printf 'lab%s||root\n' {0..19}; printf 'lab%s|root|\n' {0..19} ;;

@@ -99,7 +99,10 @@ def test_import_refuses_unknown_slurm(t):
     s.move().refused("squeue", "Invalid job format specification: Prefer")
     equal(s.slurm.held(), [], "jobs that were held")
 
-    s.slurm.become("26.11", {})
+    s.slurm.become("22.05", {}, messages={"sacct -a": "error: Problem talking to the database"})
+    s.move("--look", LOOK).refused("Problem talking")
+
+    s.slurm.become("26.11", {}, storage="(null)")
     check("Slurm 26.11.3" in s.move("--return").ok().err, "a return to an unknown release gives no warning")
     s.slurm.become("26.05", {1: {"Exclusive": "RACK"}, 2: {}}, messages={"sacct --jobs 2": "error: no connection"},
                    reservations="ReservationName=r StartTime=3786912000 EndTime=3786915600 Nodes=n1 Users=root QOS=high\n")
