@@ -73,7 +73,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'move/crontabs.c', 'move/licenses.c', 'move/paths.c', 'move/copy.c', 'move/snapshot.c',
     'doctor/reach.c', 'doctor/slurm_remains.c',
     'move/nodes.c', 'move/options.c', 'move/queue.c', 'move/reservations.c', 'move/submission.c',
-    'move/queue_table.c', 'move/slurm_version.c',
+    'move/queue_table.c', 'move/saved.c', 'move/slurm_version.c',
     'queue/sinfo.c', 'queue/sprio.c', 'queue/sstat.c',
     'recurring/crontab_edit.c', 'recurring/crontab_file.c', 'recurring/crontab_install.c', 'recurring/scrontab.c',
     'recurring/strigger.c',
@@ -129,7 +129,7 @@ if meson.can_run_host_binaries()
 endif
 
 # The parts of muster import slurm that only run commands and edit their text.
-foreach name : ['import-export', 'import-records']
+foreach name : ['import-export', 'import-hand-over', 'import-records']
   configure_file(input: 'import/scripts' / name, output: name, copy: true, install_dir: get_option('libexecdir') / 'muster',
     install_mode: 'rwxr-xr-x')
 endforeach

@@ -26,8 +26,9 @@ static const char usage[] =
     "Usage: muster import slurm --look DIR [--from TIME]\n"
     "       muster import slurm --pilot [--account LIST] [--into DIR]\n"
     "       muster import slurm --sync [--from TIME] [--plan]\n"
-    "       muster import slurm --queue [SELECTION] [--plan] [--accept-ambiguous]\n"
-    "       muster import slurm --return [SELECTION] [--plan | --into DIR]\n"
+    "       muster import slurm --hand-over LIST|--hand-back LIST [--plan]\n"
+    "       muster import slurm --queue [--plan] [--accept-ambiguous]\n"
+    "       muster import slurm --return [--plan] [--into DIR | --without-muster]\n"
     "       muster import slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE]\n"
     "                           [--jobs FILE]... [--plan] [--skip-bad-lines]\n"
     "Migrate from Slurm, or back. Each command can be repeated; see muster-import(1).\n"
@@ -35,9 +36,13 @@ static const char usage[] =
     "  --pilot           derive /etc/muster/muster.conf from Slurm's configuration\n"
     "  --sync            copy Slurm's accounts, finished jobs, drains and reservations,\n"
     "                    and take the nodes that it has drained with the reason muster\n"
-    "  --queue           take those nodes, and the pending jobs that fit Muster's nodes\n"
+    "  --hand-over LIST  admit these accounts, or all, and switch their members' new\n"
+    "                    shells on this host to Muster; their jobs finish in Slurm\n"
+    "  --hand-back LIST  switch those shells back\n"
+    "  --queue           the final switch: stop Slurm, and take its pending jobs\n"
     "  --return          give the pending jobs back to Slurm\n"
-    "  --partition LIST, --account LIST, --user LIST  select the jobs\n"
+    "  --without-muster  return the moved jobs, held, when Muster's controllers are lost\n"
+    "  --account LIST    the accounts that --pilot admits\n"
     "  --from TIME       start of the history to copy (default: now-90days)\n"
     "  --into DIR        where --pilot writes the configuration, and --return Muster's\n"
     "                    records; with files, a trial cluster to import into\n"
@@ -57,8 +62,10 @@ static const char usage[] =
     "  --accept-ambiguous  also move jobs with several script arguments, split at\n"
     "                    spaces, or with variables of several lines\n";
 
+#define NO_SELECTION "--queue and --return move all jobs; to move a team, use --hand-over ACCOUNT"
+
 struct options {
-	const char *into, *conf, *accounts, *qos, *columns, *time_zone, *look, *since;
+	const char *into, *conf, *accounts, *qos, *columns, *time_zone, *look, *since, *hand_over, *hand_back;
 	const char **jobs;
 	size_t job_files;
 	bool check, skip_bad_lines, export_command, help, queue, pilot;
@@ -87,9 +94,10 @@ static int read_option(struct options *o, size_t count, char **words, size_t *at
 		     {"--from", .value = &o->since},
 		     {"--pilot", .flag = &o->pilot},
 		     {"--sync", .flag = &o->move.without_jobs},
-		     {"--partition", .value = &o->move.partitions},
+		     {"--hand-over", .value = &o->hand_over},
+		     {"--hand-back", .value = &o->hand_back},
 		     {"--account", .value = &o->move.accounts},
-		     {"--user", .value = &o->move.users},
+		     {"--without-muster", .flag = &o->move.without_muster},
 		     {"--return", .flag = &o->move.back},
 		     {"--slurm-bin", .value = &o->move.slurm_bin},
 		     {"--slurm-conf", .value = &o->move.slurm_conf},
@@ -118,6 +126,11 @@ static int read_option(struct options *o, size_t count, char **words, size_t *at
 			   ? 0
 			   : mu_fail(err, MU_EINVAL, "option '%s' requires an argument", known[i].name);
 	}
+	bool is_selection =
+	    len > 2 && (strncmp(word, "--partition", len) == 0 || strncmp(word, "--user", len) == 0);
+
+	if (is_selection)
+		return mu_fail(err, MU_EINVAL, "%.*s: " NO_SELECTION, (int)len, word);
 	if (*word != '-')
 		return mu_fail(
 		    err, MU_EINVAL,
@@ -128,9 +141,11 @@ static int read_option(struct options *o, size_t count, char **words, size_t *at
 static int check_options(const struct options *o, bool has_source, struct mu_err *err)
 {
 	const struct move *m = &o->move;
-	bool files = o->accounts || o->qos || o->job_files, moves = o->queue || m->back;
-	int modes = (o->look != NULL) + o->pilot + m->without_jobs + o->queue + m->back;
-	const char *lists[] = {m->partitions, m->accounts, m->users};
+	bool files = o->accounts || o->qos || o->job_files;
+	const char *shells = o->hand_over ? o->hand_over : o->hand_back;
+	int modes = (o->look != NULL) + o->pilot + m->without_jobs + (o->hand_over != NULL) +
+		    (o->hand_back != NULL) + o->queue + m->back;
+	const char *lists[] = {m->accounts, shells};
 	const struct {
 		bool is_wrong;
 		const char *text;
@@ -138,12 +153,13 @@ static int check_options(const struct options *o, bool has_source, struct mu_err
 	    {!modes && (m->slurm_bin || m->slurm_conf || m->accept_ambiguous || (o->check && !files)),
 	     "add --queue to move jobs from a running Slurm, or --return to give them back"},
 	    {!has_source || (!files && !modes),
-	     "usage: muster import slurm --look DIR|--pilot|--sync|--queue|--return, or --accounts FILE "
-	     "--jobs FILE"},
-	    {modes > 1, "--look, --pilot, --sync, --queue and --return cannot be combined"},
+	     "usage: muster import slurm --look DIR|--pilot|--sync|--hand-over LIST|--queue|--return, or "
+	     "--accounts FILE --jobs FILE"},
+	    {modes > 1,
+	     "--look, --pilot, --sync, --hand-over, --hand-back, --queue and --return cannot be combined"},
 	    {modes && files && !o->queue,
 	     "only --queue can be combined with files to import; --account, without an s, names accounts"},
-	    {o->into && (o->queue || m->without_jobs || o->look),
+	    {o->into && (o->queue || m->without_jobs || o->look || shells || m->without_muster),
 	     "--into cannot be combined with that; --look DIR copies the queue into a sandbox"},
 	    {o->conf && modes && !o->look, "name the configuration of a running Slurm with --slurm-conf"},
 	    {o->conf && !o->into && !o->look,
@@ -153,8 +169,8 @@ static int check_options(const struct options *o, bool has_source, struct mu_err
 	    {o->sync.max_removals && !m->without_jobs && !m->back,
 	     "--max-removals is for --sync and --return"},
 	    {o->since && !o->look && !m->without_jobs, "--from is for --look and --sync"},
-	    {!moves && (m->partitions || m->users || (m->accounts && !o->pilot)),
-	     "--partition, --account and --user select the jobs of --queue and --return"},
+	    {m->accounts && !o->pilot, "--account is for --pilot; " NO_SELECTION},
+	    {m->without_muster && !m->back, "--without-muster is for --return"},
 	};
 
 	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
@@ -284,6 +300,12 @@ static int import(struct cli *c, struct options *o, struct sandbox *sandbox, str
 	move.is_snapshot = o->look != NULL;
 	if (o->pilot)
 		return pilot_configure(&move, o->into ? o->into : "/etc/muster", err);
+	if (o->hand_over)
+		return move_hand_over(&move, "over", o->hand_over, err);
+	if (o->hand_back)
+		return move_hand_over(&move, "back", o->hand_back, err);
+	if (o->queue && move_has_stopped_slurm(&move))
+		return move_run(&move, err);
 	bool moves = o->queue || move.back || move.without_jobs;
 	int code = moves ? move_check(&move, err) : 0;
 
@@ -291,7 +313,7 @@ static int import(struct cli *c, struct options *o, struct sandbox *sandbox, str
 		const char *const *words =
 		    WORDS("import-records", o->into, spawn_find("muster", ":", &c->arena));
 
-		if (sync_accounts(&move, o->sync, err))
+		if (!move.without_muster && sync_accounts(&move, o->sync, err))
 			return err->code;
 		code = move_run(&move, err);
 		return o->into && move_script(&move, words, err) ? err->code : code;

@@ -3,10 +3,12 @@
  * A job of which Slurm has no copy gets one first.
  * The first pass gives each copy the job's present hold and dependency, marks it as returning, and holds the job here.
  * The second plans again, since jobs may have started meanwhile. It cancels the job here, and only then releases the
- * copy. All are held before any is cancelled, because that satisfies afterany. */
+ * copy. All are held before any is cancelled, because that satisfies afterany.
+ * The copies of the other jobs are cancelled, since their owners would take them for the jobs. */
 #include "cli/move/back.h"
 
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "cli/client/ask.h"
@@ -14,7 +16,6 @@
 #include "cli/client/query.h"
 #include "cli/move/copy.h"
 #include "cli/move/depend.h"
-#include "cli/move/forward.h"
 #include "proto/schema/pb.h"
 #include "proto/value/array.h"
 #include "proto/value/states.h"
@@ -86,14 +87,12 @@ static bool tasks_agree(const Mu__JobRow *a, const Mu__JobRow *b)
 }
 
 /* A job that Slurm does not have has no fields. */
-static const char *obstacle_of(const struct move *m, const struct queue_job *j)
+static const char *obstacle_of(const struct queue_job *j)
 {
 	if (j->field ? !queue_is_copy(j) : !j->own_count)
 		return "Slurm has another job with its ID";
 	const Mu__JobRow *first = j->own[0];
 
-	if (!move_selects(m, first->partition, first->account, first->uid) && j->stage != STAGE_RETURNING)
-		return "it is not selected";
 	for (size_t i = 0; i < j->own_count; i++) {
 		const Mu__JobRow *row = j->own[i];
 
@@ -184,8 +183,8 @@ static int plan(const struct move *m, struct queue *q, Mu__JobRow ***ret_rows, s
 		if (!j->field && queue_read_own(m, q, j, err))
 			return err->code;
 		set_aside_ended(j);
-		if (obstacle_of(m, j))
-			queue_block(q, j, obstacle_of(m, j));
+		if (obstacle_of(j))
+			queue_block(q, j, obstacle_of(j));
 		if (!j->field && mu_map_get_u64(&m->refusals, j->own_id))
 			queue_block(q, j, mu_map_get_u64(&m->refusals, j->own_id));
 	}
@@ -232,7 +231,7 @@ static int prepare(const struct move *m, struct queue *q, struct queue_job *j, s
 		if (read_own(m, q, j, err))
 			return err->code;
 		*err = why;
-		return obstacle_of(m, j) ? 0 : err->code;
+		return obstacle_of(j) ? 0 : err->code;
 	}
 	return 0;
 }
@@ -252,7 +251,7 @@ static int cancel_here(const struct move *m, struct queue *q, struct queue_job *
 	if (read_own(m, q, j, err))
 		return err->code;
 	/* An administrator may have released it. */
-	if (!obstacle_of(m, j) && (cli_ask(m->cli, &request, &reply, err) || read_own(m, q, j, err)))
+	if (!obstacle_of(j) && (cli_ask(m->cli, &request, &reply, err) || read_own(m, q, j, err)))
 		return err->code;
 	for (size_t i = 0; i < j->own_count; i++)
 		if (!queue_is_returned(j->own[i]))
@@ -293,20 +292,107 @@ static int hand_back(const struct move *m, struct queue *q, struct queue_job *j,
 	return queue_unmark(m, j, err);
 }
 
+/* Nothing tells whether the owner has cancelled the job of the copy J. Its output tells that it has probably run. */
+static int return_held(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
+{
+	const char *verdict = "no sign of a run, but it may have run or been cancelled";
+	const char *user = cli_user_name(&q->arena, queue_number(j->field[FIELD_UID]));
+	struct stat output;
+	char *shown;
+
+	if (slurm_run(m, WORDS("scontrol", "show", "job", j->field[FIELD_ID]), &q->arena, &shown, err))
+		return err->code;
+	const char *key = strstr(shown, "\n   StdOut="), *value = key ? strchr(key, '=') + 1 : "";
+	const char *path = mu_arena_printf(&q->arena, "%.*s", (int)strcspn(value, "\n"), value);
+
+	if (j->tasks)
+		verdict = "any of its tasks may have run or been cancelled";
+	else if (!stat(path, &output) && S_ISREG(output.st_mode) &&
+		 output.st_mtime >= queue_number(j->field[FIELD_SUBMIT]))
+		verdict = mu_arena_printf(&q->arena, "it has probably run, see %s", path);
+	if (j->hold == HOLD_NONE)
+		j->hold = HOLD_USER;
+	j->admin_comment = mu_arena_printf(&q->arena, "May have run in Muster;%s", j->admin_comment);
+	if (queue_unmark(m, j, err))
+		return err->code;
+	move_report("Job %s: %s held (%s): %s", j->name, m->plan ? "would return" : "returned", user,
+		    verdict);
+	return 0;
+}
+
+static void report_conflict(struct move *m, const struct queue_job *j)
+{
+	move_report("Job %s: CONFLICT: it has moved, but its copy was released and has started in Slurm; "
+		    "cancel one of them",
+		    j->name);
+	m->problems++;
+}
+
 /* Undoes what an earlier pass or an interrupted import has begun with J, which does not return. */
 static int keep(struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
 	const char *id = mu_arena_printf(&q->arena, "%u", j->own_id);
 	bool unfinished = false;
 
-	if (!queue_is_copy(j))
-		return j->stage == STAGE_MOVING ? queue_unmark(m, j, err) : 0;
+	if (j->stage && j->started)
+		report_conflict(m, j);
+	else if (j->stage && !j->own_count) /* Its record may have been purged, or lost with a restore. */
+		return return_held(m, q, j, err);
 	for (size_t i = 0; i < j->own_count; i++)
 		unfinished = unfinished || !mu_job_state_ended(j->own[i]->state);
-	if (j->stage == STAGE_RETURNING && unfinished && j->hold != HOLD_ADMIN &&
-	    own_scontrol(m, WORDS(j->hold ? "uhold" : "release", id), err))
-		return err->code;
-	return move_guard_copy(m, j, err);
+	if (j->stage == STAGE_RETURNING && unfinished && j->hold != HOLD_ADMIN)
+		return own_scontrol(m, WORDS(j->hold ? "uhold" : "release", id), err);
+	return 0;
+}
+
+static bool is_spare_copy(const struct queue_job *j)
+{
+	return j && j->field && queue_is_copy(j) && !j->done && !j->started;
+}
+
+/* Slurm would take the cancellation of a copy for the result of its job. */
+static int hold_if_misled(struct move *m, struct queue *q, const struct queue_job *j, struct mu_err *err)
+{
+	struct mu_depends list = {0};
+
+	if (j->record && !j->stage && !j->done)
+		(void)move_depend_parse(j->field[FIELD_DEPENDENCY], &q->arena, &list, NULL);
+	for (size_t i = 0; i < list.count; i++) {
+		const char *name = mu_arena_printf(&q->arena, "JobId=%s", j->name);
+
+		if (!is_spare_copy(queue_find(q, list.item[i].job)))
+			continue;
+		move_report(
+		    "Job %s: %s in Slurm, which lacks the result of job %u; its owner must check that in "
+		    "Muster, and release or cancel it",
+		    j->name, m->plan ? "would be held" : "held", list.item[i].job);
+		m->problems++;
+		if (j->hold == HOLD_NONE && slurm_change(m, WORDS("scontrol", "uhold", j->name), err))
+			return err->code;
+		return slurm_change(m, WORDS("scontrol", "update", name, "Dependency="), err);
+	}
+	return 0;
+}
+
+/* All are noted first, so that no copy sends mail, or is cancelled by Slurm for the sake of another. */
+static int cancel_spare_copies(struct move *m, struct queue *q, struct mu_err *err)
+{
+	unsigned count = 0;
+
+	for (const struct queue_job *j = q->first; j; j = j->next)
+		if (is_spare_copy(j) ? queue_note_end(m, j, j->name, j->own[0], err)
+				     : hold_if_misled(m, q, j, err))
+			return err->code;
+	for (const struct queue_job *j = q->first; j; j = j->next) {
+		if (is_spare_copy(j) && slurm_change(m, WORDS("scancel", j->name), err))
+			return err->code;
+		count += is_spare_copy(j);
+	}
+	if (count)
+		move_report(
+		    "Copies:   %u %s cancelled in Slurm, because their jobs have ended or stay in Muster",
+		    count, m->plan ? "would be" : "are");
+	return 0;
 }
 
 static int second_pass(struct move *m, struct queue *q, unsigned *ret_count, struct mu_err *err)
@@ -336,7 +422,7 @@ static int second_pass(struct move *m, struct queue *q, unsigned *ret_count, str
 			move_report("Job %u: returned as %s", j->own_id, j->name);
 		*ret_count += j->done;
 	}
-	return 0;
+	return cancel_spare_copies(m, q, err);
 }
 
 int move_back(struct move *m, struct mu_err *err)
@@ -364,13 +450,33 @@ int move_back(struct move *m, struct mu_err *err)
 
 		if (j->done || (of_table && !*of_table))
 			continue;
-		if (move_selects(m, rows[i]->partition, rows[i]->account, rows[i]->uid))
-			move_report("Job %u: stays in Muster: %s", j->own_id,
-				    of_table ? of_table : queue_obstacle(&q, j));
+		move_report("Job %u: stays in Muster: %s", j->own_id,
+			    of_table ? of_table : queue_obstacle(&q, j));
 		j->done = true;
 		left++;
 	}
 	move_report("Queue:    %u %s; %u unfinished in Muster", returned,
 		    m->plan ? "would return" : "returned", left);
+	return 0;
+}
+
+int move_back_without_muster(struct move *m, struct mu_err *err)
+{
+	MU_CLEANUP(queue_done) struct queue q = {0};
+	unsigned count = 0;
+
+	if (queue_read(m, 0, &q, err))
+		return err->code;
+	for (struct queue_job *j = q.first; j; j = j->next) {
+		if (!j->stage || j->started)
+			continue;
+		if (return_held(m, &q, j, err))
+			return mu_wrap(err, "stopped at job %u; repeat the command", j->id);
+		count++;
+	}
+	move_report("Queue:    %u %s held; their owners must check each, and release or cancel it", count,
+		    m->plan ? "would return" : "returned");
+	move_report("          jobs that were submitted to Muster are not among them; start none of its "
+		    "agents again");
 	return 0;
 }

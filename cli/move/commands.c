@@ -292,22 +292,6 @@ bool move_lists_overlap(const char *a, const char *b)
 	return false;
 }
 
-bool move_selects(const struct move *m, const char *partitions, const char *account, uint32_t uid)
-{
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-
-	if (m->partitions && !move_lists_overlap(m->partitions, partitions))
-		return false;
-	if (m->accounts && !move_lists_overlap(m->accounts, account))
-		return false;
-	if (m->users &&
-	    !move_lists_overlap(m->users, mu_arena_printf(&arena, "%u,%s", uid, cli_user_name(&arena, uid))))
-		return false;
-	if (m->has_selected)
-		*m->has_selected = true;
-	return true;
-}
-
 int move_script(const struct move *m, const char *const *words, struct mu_err *err)
 {
 	const char *argv[SCRIPT_WORDS_MAX] = {spawn_find(words[0], SPAWN_LIBEXEC, &m->cli->arena),

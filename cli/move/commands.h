@@ -17,10 +17,11 @@ struct move {
 	bool back;	       /* return jobs to Slurm */
 	bool accept_ambiguous; /* read unquoted arguments and variables in the most likely way */
 	unsigned problems;     /* reported, and left for the administrator */
-	const char *partitions, *accounts, *users; /* lists that select jobs; NULL: all */
-	bool *has_selected; /* if not NULL, move_selects notes there that they have matched a job */
-	bool without_jobs;  /* take only licenses, reservations and nodes */
-	bool is_snapshot;   /* the cluster is a sandbox, and Slurm is only read */
+	const char *accounts;  /* those that --pilot admits; NULL: all */
+	bool without_muster;   /* return what Slurm has kept, and ask this cluster nothing */
+	bool without_jobs;     /* take only licenses, reservations and nodes */
+	bool is_snapshot;      /* the cluster is a sandbox, and Slurm is only read */
+	bool is_slurm_stopped; /* by an earlier --queue */
 	/* From move_read_config: */
 	const char *slurm_cluster, *slurm_tres, *slurm_private_data;
 	unsigned slurm_version; /* of its commands: 2405 is 24.05 */
@@ -68,8 +69,6 @@ int own_sacctmgr(const struct move *m, const char *const *words, struct mu_buf *
 
 /* Whether two lists with commas have a name in common, in any letter case. */
 bool move_lists_overlap(const char *a, const char *b);
-/* Whether --partition, --account and --user select such a job. */
-bool move_selects(const struct move *m, const char *partitions, const char *account, uint32_t uid);
 /* Runs WORDS[0] of cli/import/scripts. Slurm's directory, configuration and name precede the other words. */
 int move_script(const struct move *m, const char *const *words, struct mu_err *err);
 

@@ -1,22 +1,24 @@
 /* See crontabs.h. */
 #include "cli/move/crontabs.h"
 
+#include <glob.h>
 #include <string.h>
 
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "cli/client/query.h"
 #include "cli/move/paths.h"
-#include "cli/move/queue.h"
-#include "cli/move/submission.h"
+#include "cli/move/saved.h"
 #include "cli/recurring/crontab_file.h"
 #include "cli/recurring/crontab_install.h"
+#include "log/os/files.h"
 #include "proto/base/text_file.h"
 #include "proto/value/states.h"
 
 static const char CRON_JOB[] = "\n   CronJob=Yes ";
-static const char MARK[] = "#MOVED TO MUSTER: ", RUNNING[] = "one of its jobs is running",
-		  STAYS[] = "it belongs to a scrontab table that stays";
+static const char MARK[] = "#MOVED TO MUSTER: ", STAYS[] = "it belongs to a scrontab table that stays";
+/* A file for each owner of a table that has moved. Slurm cannot list its tables. */
+#define OWNERS MOVE_SAVED_DIR "/scrontab/"
 
 /* Both sides end a table with a line feed, and Muster stores UTF-8. */
 static bool is_same_table(const char *slurm_text, const char *own_text, struct mu_arena *arena)
@@ -58,7 +60,13 @@ static int set_own_table(const struct move *m, uint32_t uid, const char *text, s
 static int disable_in_slurm(const struct move *m, const char *user, const char *text, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf marked = {0};
+	const char *path = mu_arena_printf(&m->cli->arena, OWNERS "%s", user);
+	int code = files_make_dirs(OWNERS, 0700);
 
+	if (!code)
+		code = files_replace(path, 0600, (struct mu_view){0});
+	if (code)
+		return mu_fail(err, MU_EIO, "cannot write %s: %s", path, strerror(-code));
 	for (const char *line = text; *line;) {
 		int len = (int)strcspn(line, "\n");
 
@@ -76,8 +84,8 @@ static bool may_be_recurring(const struct queue_job *j)
 	return queue_number(j->field[FIELD_BATCH]) && !*j->field[FIELD_COMMAND] && j->stage == STAGE_NONE;
 }
 
-/* Gives the jobs of the table of the owner of FIRST the verdict STAYS. Returns whether there are any. */
-static bool find_jobs(struct move *m, const struct queue_job *first, bool *ret_running)
+/* Notes the jobs of the table of the owner of FIRST. Returns whether there are any. */
+static bool find_jobs(struct move *m, const struct queue_job *first)
 {
 	bool found = false;
 
@@ -91,8 +99,7 @@ static bool find_jobs(struct move *m, const struct queue_job *first, bool *ret_r
 			      &why) ||
 		    !strstr(shown, CRON_JOB))
 			continue;
-		mu_map_put_u64(&m->cron_jobs, j->id, (void *)STAYS);
-		*ret_running = *ret_running || !j->record;
+		mu_map_put_u64(&m->cron_jobs, j->id, "");
 		found = true;
 	}
 	return found;
@@ -124,7 +131,8 @@ static int check_no_host_file(const char *text, struct mu_err *err)
 }
 
 /* Returns why the table stays, or NULL. */
-static const char *take_table(struct move *m, uint32_t uid, const char *user, const char *text)
+static const char *take_table(struct move *m, uint32_t uid, const char *user, const char *text,
+			      bool only_check)
 {
 	struct mu_arena *arena = &m->cli->arena;
 	const char *path = move_find_slurm_path(m, text, arena);
@@ -143,70 +151,45 @@ static const char *take_table(struct move *m, uint32_t uid, const char *user, co
 				       why.code == MU_EPERM ? "%s; the owner can install it in Muster"
 							    : "Muster refuses it: %s",
 				       why.text);
-	if (!own && (crontab_check_enabled(m->cli, &why) || (!m->plan && set_own_table(m, uid, text, &why))))
+	if (!own &&
+	    (crontab_check_enabled(m->cli, &why) || (!only_check && set_own_table(m, uid, text, &why))))
 		return mu_arena_printf(arena, "Muster refuses it: %s", why.text);
-	if (!m->plan && disable_in_slurm(m, user, text, &why))
+	if (!only_check && disable_in_slurm(m, user, text, &why))
 		return mu_arena_printf(arena, "it now runs in Muster too, so repeat the import at once: %s",
 				       why.text);
 	return NULL;
 }
 
-/* Whether all jobs of the table of the owner of FIRST are selected, and fit the nodes that are in service here. */
-static bool is_due(struct move *m, const struct queue_job *first)
-{
-	for (const struct queue_job *j = first; j; j = j->next) {
-		Mu__SubmitAsk ask = MU__SUBMIT_ASK__INIT;
-		Mu__MovedJob owner = move_owner(j);
-		Mu__JobSpec spec;
-		struct mu_err why = {0};
-
-		if (strcmp(j->field[FIELD_UID], first->field[FIELD_UID]) != 0 ||
-		    !mu_map_get_u64(&m->cron_jobs, j->id))
-			continue;
-		ask.moved = &owner;
-		ask.spec = &spec;
-		SET(&ask, test_only, true);
-		if (!move_spec_estimate(j, j->field, &m->cli->arena, &spec, &why))
-			(void)move_submit(m, &ask, &why, &why);
-		if (why.code == MU_ENODEUNAVAIL || !queue_is_selected(m, j))
-			return false;
-	}
-	return true;
-}
-
-static void move_table(struct move *m, const struct queue_job *first)
+static void move_table(struct move *m, const struct queue_job *first, bool only_check)
 {
 	uint32_t uid = queue_number(first->field[FIELD_UID]);
 	const char *user = cli_user_name(&m->cli->arena, uid), *text = slurm_table_of(m, user);
-	bool is_running = false;
 
-	if (!text || !find_jobs(m, first, &is_running) || !is_due(m, first))
+	if (!text || !find_jobs(m, first))
 		return;
-	const char *obstacle = is_running ? RUNNING : take_table(m, uid, user, text);
+	const char *obstacle = take_table(m, uid, user, text, only_check);
 
 	if (obstacle) {
-		move_report("Table of %s: stays in Slurm: %s", user, obstacle);
-		if (!is_running)
-			m->problems++;
-		return;
+		move_report("Table of %s: cannot move: %s", user, obstacle);
+		m->problems++;
+	} else if (m->plan) {
+		move_report("Table of %s: would move", user);
+	} else if (!only_check) {
+		move_report("Table of %s: moved", user);
 	}
-	move_report("Table of %s: %s", user, m->plan ? "would move" : "moved");
-	for (const struct queue_job *j = first; j; j = j->next)
-		if (queue_number(j->field[FIELD_UID]) == uid && mu_map_get_u64(&m->cron_jobs, j->id))
-			mu_map_put_u64(&m->cron_jobs, j->id, "");
 }
 
-int move_crontabs(struct move *m, struct mu_err *err)
+void move_crontabs(struct move *m, const struct queue *q, bool only_check)
 {
-	MU_CLEANUP(queue_done) struct queue q = {0};
 	MU_CLEANUP(mu_map_clear) struct mu_map owners = {0};
 
-	if (queue_read(m, 0, &q, err))
-		return err->code;
-	for (const struct queue_job *j = q.first; j; j = j->next)
-		if (may_be_recurring(j) && !mu_map_put_str(&owners, j->field[FIELD_UID], m))
-			move_table(m, j);
-	return 0;
+	for (const struct queue_job *j = q->first; j; j = j->next) {
+		bool is_candidate =
+		    only_check ? may_be_recurring(j) : mu_map_get_u64(&m->cron_jobs, j->id) != NULL;
+
+		if (is_candidate && !mu_map_put_str(&owners, j->field[FIELD_UID], m))
+			move_table(m, j, only_check);
+	}
 }
 
 /* ---- back to Slurm ---- */
@@ -285,14 +268,9 @@ static void return_table(struct move *m, uint32_t uid, Mu__JobRow *const *rows, 
 	const char *user = cli_user_name(&m->cli->arena, uid);
 	const char *obstacle = NULL;
 
-	for (size_t i = 0; i < count && !obstacle; i++) {
-		if (!is_recurring(rows[i]) || rows[i]->uid != uid)
-			continue;
-		if (!move_selects(m, rows[i]->partition, rows[i]->account, uid))
-			obstacle = "one of its jobs is not selected";
-		else if (rows[i]->state != JOB_PENDING)
-			obstacle = RUNNING;
-	}
+	for (size_t i = 0; i < count; i++)
+		if (is_recurring(rows[i]) && rows[i]->uid == uid && rows[i]->state != JOB_PENDING)
+			obstacle = "one of its jobs is running";
 	if (!obstacle)
 		obstacle = give_table(m, uid, user);
 	if (obstacle)
@@ -313,8 +291,38 @@ int return_crontabs(struct move *m, struct mu_err *err)
 			   err))
 		return err->code;
 	for (size_t i = 0; i < count; i++)
-		if (is_recurring(rows[i]) && !mu_map_get_u64(&m->cron_jobs, rows[i]->id) &&
-		    move_selects(m, rows[i]->partition, rows[i]->account, rows[i]->uid))
+		if (is_recurring(rows[i]) && !mu_map_get_u64(&m->cron_jobs, rows[i]->id))
 			return_table(m, rows[i]->uid, rows, count);
 	return 0;
+}
+
+static void restore_table(struct move *m, const char *user)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	char *rest = slurm_table_of(m, user);
+	struct mu_err why = {0};
+
+	if (!rest || !is_marked(rest))
+		return;
+	mu_buf_str(&text, "");
+	for (const char *line; (line = strsep(&rest, "\n"));)
+		if (*line)
+			mu_buf_printf(&text, "%s\n", line + strlen(MARK));
+	if (!m->plan && slurm_feed(m, WORDS("scrontab", "-u", user, "-"), (char *)text.data, &why)) {
+		move_report("Table of %s: stays disabled: %s", user, why.text);
+		m->problems++;
+		return;
+	}
+	move_report("Table of %s: %s as it was when it moved", user, m->plan ? "would return" : "returned");
+}
+
+void restore_crontabs(struct move *m)
+{
+	glob_t found;
+
+	if (glob(OWNERS "*", 0, NULL, &found))
+		return;
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		restore_table(m, found.gl_pathv[i] + strlen(OWNERS));
+	globfree(&found);
 }

@@ -87,16 +87,6 @@ static int count_in_slurm(const struct move *m, const struct mu_depend *item, st
 	return 0;
 }
 
-static struct outcome own_outcome(const struct queue_job *j, const struct mu_depend *item)
-{
-	struct outcome o = {0};
-
-	for (size_t i = 0; i < j->own_count; i++)
-		if (!item->has_task || (j->own[i]->has_array_task && j->own[i]->array_task == item->task))
-			count_state(&o, j->own[i]->state, j->own[i]->start_usec);
-	return o;
-}
-
 static bool is_due(const struct mu_depend *item, const struct outcome *o)
 {
 	return !item->minutes || o->last_start_usec + MOVE_USEC * 60 * item->minutes <= cli_now_usec();
@@ -141,14 +131,15 @@ static int plan_item(const struct move *m, struct queue *q, struct queue_job *j,
 	const char *problem = NULL;
 	struct outcome o = {0};
 
-	if (queued && !queue_is_copy(parent))
-		queue_link(j, parent);
-	if (!j->submission || (queued && (item->has_task || !began_in_slurm(parent))))
+	if (mu_map_get_u64(&m->cron_jobs, item->job))
+		queue_block(q, j, "it waits for a job of a scrontab table");
+	/* No job runs when the queue moves, so only a plan meets one. */
+	if ((parent && parent->other) || (queued && (item->has_task || !began_in_slurm(parent))))
 		return 0;
 	if (count_in_slurm(m, item, &o, err))
 		return err->code;
-	if (queued ? parent->other != NULL : o.unfinished || !is_due(item, &o))
-		problem = "has started in Slurm";
+	if (!queued && (o.unfinished || !is_due(item, &o)))
+		problem = "has run in Slurm too recently";
 	else if (queued && (item->kind == MU_DEPEND_AFTERCORR ||
 			    (o.failed && (needs_success(item) || item->kind == MU_DEPEND_AFTERNOTOK))))
 		problem = "has tasks that ended in Slurm";
@@ -160,13 +151,7 @@ static int plan_item(const struct move *m, struct queue *q, struct queue_job *j,
 	return !queued && !problem;
 }
 
-static const char *name_key(struct queue *q, const struct queue_job *j)
-{
-	return mu_arena_printf(&q->arena, "%s %s", j->field[FIELD_UID], j->field[FIELD_NAME]);
-}
-
-static int plan_job(const struct move *m, struct queue *q, struct queue_job *j, struct mu_map *singletons,
-		    struct mu_err *err)
+static int plan_job(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
 	size_t component = 0;
 
@@ -177,17 +162,15 @@ static int plan_job(const struct move *m, struct queue *q, struct queue_job *j, 
 		if (move_depend_parse(r->field[FIELD_DEPENDENCY], &q->arena, &list, &why))
 			queue_block(q, j, why.text);
 		for (size_t i = list.count; i-- > 0 && list.count;) {
-			if (list.item[i].kind == MU_DEPEND_SINGLETON) {
-				mu_map_put_str(singletons, name_key(q, j), j);
+			if (list.item[i].kind == MU_DEPEND_SINGLETON)
 				continue;
-			}
 			int satisfied = plan_item(m, q, j, &list.item[i], err);
 			if (satisfied < 0)
 				return satisfied;
 			if (satisfied)
 				satisfy(&list, i);
 		}
-		if (j->submission && list.count && component <= j->submission->n_component)
+		if (list.count && component <= j->submission->n_component)
 			move_component(j->submission, component)->dependency =
 			    move_depend_print(&list, &q->arena);
 	}
@@ -196,92 +179,8 @@ static int plan_job(const struct move *m, struct queue *q, struct queue_job *j, 
 
 int move_depend_plan(const struct move *m, struct queue *q, struct mu_err *err)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map singletons = {0};
-
 	for (struct queue_job *j = q->first; j; j = j->next)
-		if (!queue_is_copy(j) && plan_job(m, q, j, &singletons, err))
+		if (j->submission && plan_job(m, q, j, err))
 			return err->code;
-	for (struct queue_job *j = q->first; j; j = j->next) {
-		struct queue_job *waiter = mu_map_get_str(&singletons, name_key(q, j));
-
-		if (waiter && !queue_is_copy(j))
-			queue_link(waiter, j);
-		if (waiter && waiter != j && j->other)
-			queue_block(q, waiter,
-				    mu_arena_printf(&q->arena, "it waits for job %u, which has the same name",
-						    j->id));
-	}
-	return 0;
-}
-
-/* ---- settling ---- */
-
-static bool has_ended(const struct queue_job *j)
-{
-	return j && queue_is_copy(j) && j->stage == STAGE_MOVED && !j->started && !j->other &&
-	       !own_outcome(j, &(struct mu_depend){0}).unfinished;
-}
-
-/* A failed afterok fails in Slurm too when the copy is cancelled. A failed afternotok would be satisfied by that,
- * so the copy stays. */
-static int settle_record(const struct move *m, struct queue *q, char *const *field, struct mu_err *err)
-{
-	struct mu_depends list;
-	bool changed = false;
-
-	if (strcmp(field[FIELD_STATE], "PENDING") != 0 ||
-	    move_depend_parse(field[FIELD_DEPENDENCY], &q->arena, &list, NULL))
-		return 0;
-	for (size_t i = list.count; i-- > 0 && list.count;) {
-		struct mu_depend *item = &list.item[i];
-		struct queue_job *parent = queue_find(q, item->job);
-
-		if (!has_ended(parent))
-			continue;
-		struct outcome o = own_outcome(parent, item);
-		if (began_in_slurm(parent) && count_in_slurm(m, item, &o, err))
-			return err->code;
-		if (!is_due(item, &o) || (!is_satisfied(item, &o) && !needs_success(item))) {
-			queue_block(q, parent, "a job still waits for it");
-		} else if (is_satisfied(item, &o)) {
-			satisfy(&list, i);
-			changed = true;
-		}
-	}
-	const char *tasks = field[FIELD_TASKS];
-	const char *name =
-	    *tasks ? queue_tasks_name(queue_number(field[FIELD_ARRAY]), tasks, &q->arena) : field[FIELD_ID];
-	const char *job = mu_arena_printf(&q->arena, "JobId=%s", name);
-	const char *setting =
-	    mu_arena_printf(&q->arena, "Dependency=%s", move_depend_print(&list, &q->arena));
-
-	return changed ? slurm_change(m, WORDS("scontrol", "update", job, setting), err) : 0;
-}
-
-int move_depend_settle(const struct move *m, struct mu_err *err)
-{
-	MU_CLEANUP(queue_done) struct queue q = {0};
-	unsigned count = 0;
-
-	if (queue_read(m, 0, &q, err))
-		return err->code;
-	for (struct queue_job *j = q.first; j; j = j->next)
-		for (const struct queue_record *r = has_ended(j) ? NULL : j->record; r; r = r->next)
-			if (settle_record(m, &q, r->field, err))
-				return err->code;
-	/* No copy sends mail, or is cancelled by Slurm for the sake of another. */
-	for (struct queue_job *j = q.first; j; j = j->next) {
-		j->done = has_ended(j) && !j->obstacle;
-		if (j->done && queue_note_end(m, j, j->name, j->own[0], err))
-			return err->code;
-	}
-	for (struct queue_job *j = q.first; j; j = j->next) {
-		if (j->done && slurm_change(m, WORDS("scancel", j->name), err))
-			return err->code;
-		count += j->done;
-	}
-	if (count)
-		move_report("Ended:    %u in Muster, whose copies in Slurm %s cancelled", count,
-			    m->plan ? "would be" : "are");
 	return 0;
 }

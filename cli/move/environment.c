@@ -44,6 +44,7 @@ static void add_variable(const char *line, struct mu_buf *out)
 	mu_buf_add(out, line, strlen(line) + 1);
 }
 
+/* For a job that has no PATH, or whose login shell makes a new one. */
 static void add_command_directory(struct mu_buf *out)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -88,8 +89,7 @@ int move_environment_parse(const struct move *m, char *text, struct mu_buf *out,
 	if (in_function)
 		return mu_fail(err, MU_EINVAL, "sacct does not show where its variable %.*s ends",
 			       (int)strcspn(variable, "="), variable);
-	if (!move_environment_get(out, "PATH"))
-		add_command_directory(out);
+	add_command_directory(out);
 	return 0;
 }
 
@@ -108,7 +108,8 @@ void move_environment_for_slurm(const struct mu_buf *list, struct mu_buf *out)
 			if (strchr("=:", found[-1]) && *end == ':')
 				memmove(found--, end + 1, strlen(end + 1) + 1);
 		}
-		if (!mu_starts_with(entry, "SLURM_CONF="))
+		if (!mu_starts_with(entry, "SLURM_CONF=") && !mu_starts_with(entry, "MUSTER_SHELL=") &&
+		    !mu_starts_with(entry, MU_COMMAND_DIR "="))
 			mu_buf_add(out, entry, strlen(entry) + 1);
 	}
 }

@@ -1,62 +1,68 @@
-/* See forward.h. All jobs are planned first. Then each is, after those that it waits for:
+/* See forward.h.
  *
- *   1. held in Slurm and marked as moving;
- *   2. read again, to be sure that it is pending, held and unchanged;
- *   3. submitted here under its own ID, which the cluster accepts only once;
- *   4. marked as moved, and given a distant start time in case somebody releases the copy.
+ * An owner can cancel a job in any Slurm that answers, and would be told that this has worked. So no job reaches this
+ * cluster while Slurm's controller runs:
  *
- * The hold is undone only if this cluster is known not to have the job. */
+ *   1. All jobs are planned, and one that cannot move stops the rest.
+ *   2. Each is held and marked in Slurm. That copy is its way back, and cannot start if Slurm is started again.
+ *   3. The queue is read again, to be sure that it is held and unchanged, and the controller is stopped.
+ *   4. Slurm's database shows that nobody has cancelled a job since, and the submissions are saved. */
 #include "cli/move/forward.h"
 
 #include <string.h>
+#include <unistd.h>
 
-#include "cli/client/people.h"
 #include "cli/move/copy.h"
+#include "cli/move/crontabs.h"
 #include "cli/move/depend.h"
+#include "cli/move/queue_table.h"
+#include "cli/move/saved.h"
 #include "cli/move/submission.h"
 #include "log/client/progress.h"
 
-static const char CHANGED[] = "it has started, ended or changed during the import";
+enum { STOP_WAIT_SEC = 120, IDS_PER_QUERY = 1000 };
 
-int move_guard_copy(struct move *m, struct queue_job *j, struct mu_err *err)
+int move_forward_check(struct move *m, struct mu_err *err)
 {
-	/* Slurm would cancel a copy that cannot meet its deadline. */
-	const char *start = *j->field[FIELD_DEADLINE] ? NULL : "StartTime=now+3650days";
+	enum { NAME, STATE, COLUMNS };
+	MU_CLEANUP(mu_buf_free) struct mu_buf open = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
+	struct slurm_table partitions, started;
 
-	if (j->started) {
-		move_report("Job %s: CONFLICT: it has moved, but its copy was released and has started in "
-			    "Slurm; cancel one of them",
-			    j->name);
-		m->problems++;
-		return 0;
+	if (slurm_table(m, WORDS("sinfo", "--all", "--local", "--noheader"),
+			WORDS("PartitionName", "Available"), &m->cli->arena, &partitions, err) ||
+	    queue_table_read(m, "--states=R,S,ST,CF,CG", &m->cli->arena, &started, err))
+		return err->code;
+	for (size_t i = 0; i < partitions.rows; i++) {
+		char *const *cell = partitions.cell + i * COLUMNS;
+
+		if (strncmp(cell[STATE], "inact", strlen("inact")) != 0 &&
+		    !mu_map_put_str(&seen, cell[NAME], m))
+			mu_buf_printf(&open, " %s", cell[NAME]);
 	}
-	if (j->stage == STAGE_MOVED && queue_is_locked(j))
-		return 0;
-	if (j->stage == STAGE_MOVED)
-		move_report("Job %s: its copy in Slurm was released, and %s held again", j->name,
-			    m->plan ? "would be" : "is");
-	return queue_mark(m, j, STAGE_MOVED, start, err);
+	if (open.len) {
+		move_report(
+		    "Not yet:  Slurm takes or starts jobs; give these of its partitions State=INACTIVE:%s",
+		    (char *)open.data);
+		m->problems++;
+	}
+	if (started.rows) {
+		move_report("Not yet:  %zu jobs still run in Slurm, such as %s; wait until they have ended",
+			    started.rows, started.cell[0]);
+		m->problems++;
+	}
+	return 0;
 }
 
-/* A refusal blocks J. An error means that the outcome is unknown. */
-static int submit(const struct move *m, struct queue *q, struct queue_job *j, Mu__SubmitAsk *ask,
-		  struct mu_err *err)
-{
-	struct mu_err why = {0};
-	int code = move_submit(m, ask, &why, err);
+/* ---- planning ---- */
 
-	if (why.code == MU_ENODEUNAVAIL)
-		queue_block(q, j, "the nodes that Muster has in service cannot hold it");
-	else if (why.code)
-		queue_block(q, j, mu_arena_printf(&q->arena, "Muster refuses it: %s", why.text));
-	return code;
-}
-
+/* A job whose nodes are out of service can wait for them here as well. */
 static int test_submission(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
 	for (size_t i = 0; i <= j->submission->n_component && !j->obstacle; i++) {
 		Mu__SubmitAsk ask = *j->submission;
 		Mu__JobSpec spec = *move_component(&ask, i);
+		struct mu_err why = {0};
 
 		ask.has_test_only = ask.test_only = 1;
 		ask.n_blob = ask.n_component = 0;
@@ -64,20 +70,22 @@ static int test_submission(const struct move *m, struct queue *q, struct queue_j
 		spec.has_script_hash = spec.has_env_hash = 0;
 		if (m->plan) /* The reservations are not there yet. */
 			spec.reservation = NULL;
-		if (submit(m, q, j, &ask, err))
+		if (move_submit(m, &ask, &why, err))
 			return err->code;
+		if (why.code && why.code != MU_ENODEUNAVAIL)
+			queue_block(q, j, mu_arena_printf(&q->arena, "Muster refuses it: %s", why.text));
 	}
 	return 0;
 }
 
-static const char *evident_obstacle(const struct move *m, const struct queue_job *j)
+static const char *evident_obstacle(const struct queue_job *j)
 {
-	if (!queue_is_selected(m, j))
-		return "it is not selected";
-	if (!j->record || j->started || (j->other && !j->tasks))
+	if (j->stage == STAGE_RETURNING || move_copy_is_provisional(j))
+		return "its return was interrupted; complete that with --return";
+	if (j->started || (j->other && !j->tasks))
 		return "it has started in Slurm";
-	if (move_copy_is_provisional(j))
-		return "it is the copy of a job whose return was interrupted; complete that with --return";
+	if (queue_is_copy(j))
+		return NULL;
 	if (j->own_count)
 		return "Muster has a record with its ID";
 	if (j->stage > STAGE_MOVING)
@@ -96,85 +104,21 @@ static int plan_job(struct move *m, struct queue *q, struct queue_job *j, struct
 {
 	MU_CLEANUP(queue_done) struct queue now = {0};
 	struct mu_err why = {0};
-	const char *of_table = mu_map_get_u64(&m->cron_jobs, j->id);
 
-	if (of_table && !*of_table) {
-		j->done = true;
+	if (!j->record || mu_map_get_u64(&m->cron_jobs, j->id))
 		return 0;
-	}
-	if (of_table) {
-		queue_block(q, j, of_table);
+	if (evident_obstacle(j))
+		queue_block(q, j, evident_obstacle(j));
+	if (j->obstacle || queue_is_copy(j))
 		return 0;
-	}
-	if (evident_obstacle(m, j)) {
-		queue_block(q, j, evident_obstacle(m, j));
-		return 0;
-	}
 	if (!move_submission_make(m, q, j, &why))
 		return test_submission(m, q, j, err);
 	queue_block(q, j, why.text);
-	m->problems += why.code == MU_EIO;
 	/* A failed command concerns only this job, unless Slurm is unreachable. */
 	return why.code == MU_EIO ? queue_read(m, j->id, &now, err) : 0;
 }
 
-static bool is_unchanged(const struct queue_job *j, const struct queue_job *now)
-{
-	return now && queue_same_request(j, now) && now->hold == j->hold && now->stage == j->stage &&
-	       (j->other || !now->other);
-}
-
-/* Steps 1 and 2. If J has changed, it is blocked. */
-static int hold(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
-{
-	MU_CLEANUP(queue_done) struct queue now = {0};
-	struct mu_err why = {0};
-
-	if (queue_read(m, j->id, &now, err))
-		return err->code;
-	if (!is_unchanged(j, now.first)) {
-		queue_block(q, j, CHANGED);
-		return 0;
-	}
-	int refused = queue_mark(m, j, STAGE_MOVING, NULL, &why);
-	if (queue_read(m, j->id, &now, err))
-		return err->code;
-	if (!is_unchanged(j, now.first) || !queue_is_locked(now.first))
-		queue_block(q, j, refused && now.first ? why.text : CHANGED);
-	return 0;
-}
-
-static int leave(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
-{
-	MU_CLEANUP(queue_done) struct queue now = {0};
-
-	if (queue_is_selected(m, j))
-		move_report("Job %s: stays in Slurm: %s", j->name, queue_obstacle(q, j));
-	if (j->stage != STAGE_MOVING)
-		return 0;
-	if (queue_read(m, j->id, &now, err))
-		return err->code;
-	return now.first && now.first->stage == STAGE_MOVING && !queue_is_copy(now.first)
-		   ? queue_unmark(m, now.first, err)
-		   : 0;
-}
-
-static int move_job(struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
-{
-	int code = m->plan ? 0 : hold(m, q, j, err);
-
-	if (!code && !m->plan && !j->obstacle)
-		code = submit(m, q, j, j->submission, err);
-	if (code || j->obstacle)
-		return code;
-	j->done = true;
-	move_report("Job %s: %s (%s, %.60s%s)", j->name, m->plan ? "would move" : "moved",
-		    cli_user_name(&q->arena, j->submission->moved->uid), j->field[FIELD_NAME],
-		    j->hold ? ", held" : "");
-	return move_guard_copy(m, j, err);
-}
-
-static bool parents_have_moved(const struct queue *q, const struct queue_job *j)
+static bool parents_are_listed(const struct queue *q, const struct queue_job *j)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 
@@ -198,59 +142,187 @@ static bool parents_have_moved(const struct queue *q, const struct queue_job *j)
 	return true;
 }
 
-static int plan(struct move *m, struct queue *q, unsigned *ret_copies, struct mu_err *err)
+/* Adds each submission to LIST after those that it waits for. One round is enough, unless a job waits for a later one. */
+static void list_submissions(struct queue *q, struct mu_buf *list)
 {
-	int code = queue_read(m, 0, q, err);
-
-	for (struct queue_job *j = q->first; j && !code; j = j->next) {
-		j->done = queue_is_copy(j);
-		*ret_copies += j->done;
-		if (j->stage == STAGE_RETURNING)
-			code =
-			    mu_fail(err, MU_EINVAL,
-				    "the return of job %u was interrupted; complete it with --return", j->id);
-		else if (j->done)
-			code = move_guard_copy(m, j, err);
+	for (struct queue_job *j = q->first; j; j = j->next)
+		j->done = !j->submission;
+	for (size_t before = SIZE_MAX; before != list->len;) {
+		before = list->len;
+		for (struct queue_job *j = q->first; j; j = j->next) {
+			if (j->done || !parents_are_listed(q, j))
+				continue;
+			move_saved_add(list, j->submission);
+			j->done = true;
+		}
 	}
+	for (struct queue_job *j = q->first; j; j = j->next)
+		if (!j->done)
+			queue_block(q, j, "its dependencies form a cycle");
+}
+
+static int plan(struct move *m, struct queue *q, struct mu_buf *list, struct mu_err *err)
+{
+	unsigned movable = 0, blocked = 0;
+	int code = 0;
+
+	if (queue_read(m, 0, q, err))
+		return err->code;
+	move_crontabs(m, q, true);
 	progress_begin("Reading Slurm's jobs");
 	for (struct queue_job *j = q->first; j && !code; j = j->next)
-		code = j->done ? 0 : plan_job(m, q, j, err);
+		code = plan_job(m, q, j, err);
 	progress_end();
-	return code ? code : move_depend_plan(m, q, err);
+	if (code || move_depend_plan(m, q, err))
+		return err->code;
+	list_submissions(q, list);
+	for (const struct queue_job *j = q->first; j; j = j->next) {
+		if (j->obstacle)
+			move_report("Job %s: cannot move: %s", j->name, j->obstacle);
+		else if (j->submission && m->plan)
+			move_saved_report(j->submission, "would move");
+		blocked += j->obstacle != NULL;
+		movable += j->submission && !j->obstacle;
+	}
+	if (blocked)
+		move_report(
+		    "Not yet:  %u jobs cannot move, so none does; let those run in Slurm, or cancel them",
+		    blocked);
+	if (m->plan)
+		move_report("Queue:    %u would move, and Slurm's controller would be stopped", movable);
+	m->problems += blocked;
+	return 0;
+}
+
+/* ---- stopping Slurm ---- */
+
+static bool is_unchanged(const struct queue_job *j, const struct queue_job *now)
+{
+	return j && now && queue_same_request(j, now) && now->hold == j->hold && now->stage == j->stage &&
+	       !now->other;
+}
+
+static int changed(uint32_t id, struct mu_err *err)
+{
+	return mu_fail(err, MU_EBUSY, "job %u has changed in Slurm during the import", id);
+}
+
+/* The mark notes the job's own hold, so that is read just before. In an inactive partition, Slurm applies an update
+ * and then reports a failure, so only the result counts. */
+static int hold_all(const struct move *m, struct queue *q, struct mu_err *err)
+{
+	MU_CLEANUP(queue_done) struct queue now = {0};
+
+	for (struct queue_job *j = q->first; j; j = j->next) {
+		bool has_copy_to_hold = queue_is_copy(j) && !queue_is_locked(j);
+		struct mu_err why = {0};
+
+		if (!j->submission && !has_copy_to_hold)
+			continue;
+		if (queue_read(m, j->id, &now, err))
+			return err->code;
+		if (!is_unchanged(j, now.first))
+			return changed(j->id, err);
+		int refused = queue_mark(m, j, STAGE_MOVING, NULL, &why);
+
+		if (queue_read(m, j->id, &now, err))
+			return err->code;
+		if (refused && now.first && !(now.first->stage && queue_is_locked(now.first)))
+			return mu_fail(err, why.code, "cannot hold job %u: %s", j->id, why.text);
+	}
+	return 0;
+}
+
+static int check_held(const struct move *m, const struct queue *q, struct mu_err *err)
+{
+	MU_CLEANUP(queue_done) struct queue now = {0};
+
+	if (queue_read(m, 0, &now, err))
+		return err->code;
+	for (const struct queue_job *j = now.first; j; j = j->next)
+		if (!is_unchanged(queue_find(q, j->id), j) || !queue_is_locked(j))
+			return changed(j->id, err);
+	for (const struct queue_job *j = q->first; j; j = j->next)
+		if (j->submission && !queue_find(&now, j->id))
+			return changed(j->id, err);
+	return 0;
+}
+
+/* Since a release seems to fail, the marks go in a second round. Whatever stays is taken up by the next import. */
+static void release_all(const struct move *m)
+{
+	MU_CLEANUP(queue_done) struct queue now = {0};
+	struct mu_err ignored = {0};
+
+	for (unsigned round = 0; round < 2 && !queue_read(m, 0, &now, &ignored); round++)
+		for (struct queue_job *j = now.first; j; j = j->next) {
+			if (j->stage != STAGE_MOVING || j->own_count)
+				continue;
+			if (!queue_is_locked(j))
+				j->hold = HOLD_ADMIN; /* which queue_unmark leaves as it is */
+			(void)queue_unmark(m, j, &ignored);
+		}
+}
+
+/* Adds to OUT the states that Slurm's database has of the jobs of Q, and which tasks it has of each. */
+static int list_states(const struct move *m, const struct queue *q, struct mu_buf *out, struct mu_err *err)
+{
+	mu_buf_str(out, "");
+	for (const struct queue_job *j = q->first; j;) {
+		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+		MU_CLEANUP(mu_buf_free) struct mu_buf ids = {0};
+		char *shown = "";
+
+		for (unsigned count = 0; j && count < IDS_PER_QUERY; j = j->next, count++)
+			if (j->submission)
+				mu_buf_printf(&ids, "%s%u", ids.len ? "," : "", j->id);
+		if (ids.len &&
+		    slurm_run(m, WORDS("sacct", "--jobs", (char *)ids.data, "-XnP", "--format=JobID,State"),
+			      &arena, &shown, err))
+			return err->code;
+		mu_buf_str(out, shown);
+	}
+	return 0;
+}
+
+static int stop_controller(const struct move *m, struct mu_err *err)
+{
+	if (slurm_change(m, WORDS("scontrol", "shutdown", "slurmctld"), err))
+		return err->code;
+	for (unsigned waited_sec = 0; waited_sec < STOP_WAIT_SEC; waited_sec++) {
+		if (!move_slurm_answers(m))
+			return 0;
+		sleep(1);
+	}
+	return mu_fail(err, MU_ETIMEOUT, "Slurm's controller still answers after scontrol shutdown");
 }
 
 int move_forward(struct move *m, struct mu_err *err)
 {
 	MU_CLEANUP(queue_done) struct queue q = {0};
-	unsigned copies = 0, moved = 0, left = 0, running = 0;
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf before = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf after = {0};
 
-	if (plan(m, &q, &copies, err))
+	if (plan(m, &q, &list, err))
 		return err->code;
-	/* One round is enough, unless a job waits for one with a higher ID. */
-	for (unsigned before = 1; before != moved;) {
-		before = moved;
-		for (struct queue_job *j = q.first; j; j = j->next) {
-			if (j->done || queue_obstacle(&q, j) || !parents_have_moved(&q, j))
-				continue;
-			if (move_job(m, &q, j, err))
-				return mu_wrap(err,
-					       "stopped at job %u, which may be held in Slurm until you "
-					       "repeat the command",
-					       j->id);
-			moved += j->done;
-		}
+	if (!m->plan && !m->problems)
+		move_crontabs(m, &q, false);
+	if (m->plan || m->problems)
+		return 0;
+	if (hold_all(m, &q, err) || list_states(m, &q, &before, err) || check_held(m, &q, err)) {
+		release_all(m);
+		return mu_wrap(err, "no job has moved; repeat the command");
 	}
-	for (struct queue_job *j = q.first; j; j = j->next) {
-		running += j->other != NULL;
-		if (j->done || !j->record)
-			continue;
-		if (!queue_obstacle(&q, j))
-			queue_block(&q, j, "its dependencies form a cycle");
-		if (leave(m, &q, j, err))
-			return err->code;
-		left++;
-	}
-	move_report("Queue:    %u %s, %u moved before; in Slurm %u pending and %u started", moved,
-		    m->plan ? "would move" : "moved", copies, left, running);
+	int code = stop_controller(m, err);
+
+	if (!code)
+		code = list_states(m, &q, &after, err);
+	if (!code && strcmp((char *)before.data, (char *)after.data) != 0)
+		code = mu_fail(err, MU_EBUSY, "a job was cancelled in Slurm at the last moment");
+	if (code || move_saved_write(&list, err))
+		return mu_wrap(err,
+			       "no job has moved, and all are held; start slurmctld, and repeat the command");
+	move_report("Slurm:    slurmctld is stopped; disable it, so that a reboot does not start it");
 	return 0;
 }

@@ -1,12 +1,12 @@
-/* Moves Slurm's pending jobs to this cluster. */
+/* The final switch: moves all of Slurm's pending jobs to this cluster, or none. */
 #ifndef CLI_MOVE_FORWARD_H
 #define CLI_MOVE_FORWARD_H
 
-#include "cli/move/queue.h"
+#include "cli/move/commands.h"
 
-/* Reports each job. After an error no job can start in both schedulers, and another call continues. */
+/* Reports, and counts in m->problems, each way in which Slurm still takes or runs work. */
+int move_forward_check(struct move *m, struct mu_err *err);
+/* Unless there are problems, stops Slurm's controller and saves its jobs; see saved.h. Reports each job that cannot move. */
 int move_forward(struct move *m, struct mu_err *err);
-/* Makes sure that J, a copy, does not start in Slurm. Counts a problem if it has. */
-int move_guard_copy(struct move *m, struct queue_job *j, struct mu_err *err);
 
 #endif

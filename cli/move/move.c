@@ -11,15 +11,15 @@
 
 #include "cli/client/active_config.h"
 #include "cli/client/caller.h"
-#include "cli/client/message.h"
+#include "cli/client/conf.h"
 #include "cli/move/back.h"
 #include "cli/move/crontabs.h"
-#include "cli/move/depend.h"
 #include "cli/move/forward.h"
 #include "cli/move/licenses.h"
 #include "cli/move/nodes.h"
 #include "cli/move/reservations.h"
 #include "cli/move/slurm_version.h"
+#include "cli/move/saved.h"
 #include "cli/submit/submitter.h"
 
 static const char LOCK_PATH[] = "/run/muster-import.lock";
@@ -33,13 +33,24 @@ static const char *setting(struct move *m, const char *config, const char *key, 
 	return line ? slurm_value(line, "= ", &m->cli->arena) : fallback;
 }
 
-int move_read_config(struct move *m, struct mu_err *err)
+void move_set_paths(struct move *m)
 {
-	char program[PATH_MAX], *config;
+	const char *inherited = getenv("SLURM_CONF");
+	char own[PATH_MAX], slurms[PATH_MAX];
 
 	m->slurm_bin = m->slurm_bin ? cli_absolute_path(&m->cli->arena, m->slurm_bin) : "/usr/bin";
 	m->slurm_conf =
 	    m->slurm_conf ? cli_absolute_path(&m->cli->arena, m->slurm_conf) : "/etc/slurm/slurm.conf";
+	if (inherited && realpath(inherited, own) && realpath(m->slurm_conf, slurms) &&
+	    strcmp(own, slurms) == 0)
+		(void)unsetenv("SLURM_CONF");
+}
+
+int move_read_config(struct move *m, struct mu_err *err)
+{
+	char program[PATH_MAX], *config;
+
+	move_set_paths(m);
 	if (access(m->slurm_conf, R_OK))
 		return mu_fail(err, MU_ENOENT,
 			       "cannot read %s: %s; name Slurm's configuration with --slurm-conf",
@@ -99,6 +110,14 @@ int move_check(struct move *m, struct mu_err *err)
 		return err->code;
 	const Mu__ClusterRow *cluster = cli_cluster_row(m->cli, err);
 
+	if (m->without_muster && cluster)
+		return mu_fail(err, MU_EINVAL,
+			       "Muster's controllers answer, and know what has become of each job; omit "
+			       "--without-muster");
+	if (m->without_muster)
+		return 0;
+	if (!cluster && m->back)
+		return mu_wrap(err, "if Muster's controllers are lost, add --without-muster");
 	if (!cluster)
 		return err->code;
 	if (cli_is_sandbox(m->cli) && !m->plan)
@@ -107,18 +126,91 @@ int move_check(struct move *m, struct mu_err *err)
 	return check_ids(m, cluster, err);
 }
 
+bool move_has_stopped_slurm(struct move *m)
+{
+	move_set_paths(m);
+	m->is_slurm_stopped = move_saved_exists() && !move_slurm_answers(m);
+	return m->is_slurm_stopped;
+}
+
+int move_hand_over(struct move *m, const char *verb, const char *accounts, struct mu_err *err)
+{
+	const char *muster = spawn_find("muster", ":", &m->cli->arena);
+	bool needs_muster = strcmp(verb, "back") != 0;
+
+	if (cli_uid())
+		return mu_fail(err, MU_EPERM, "only root can switch the shells of a host");
+	move_set_paths(m);
+	m->slurm_cluster = m->slurm_cluster ? m->slurm_cluster : "";
+	if (needs_muster && !cli_cluster_row(m->cli, err))
+		return err->code;
+	if (needs_muster && cli_is_sandbox(m->cli) && !m->plan)
+		return mu_fail(err, MU_EINVAL, "%s is a trial cluster, which runs no jobs; unset SLURM_CONF",
+			       m->cli->conf.path);
+	return move_script(m,
+			   WORDS("import-hand-over", verb, muster, needs_muster ? m->cli->conf.path : "",
+				 accounts ? accounts : "", m->plan ? "plan" : ""),
+			   err);
+}
+
+static int run_sync(struct move *m, struct mu_err *err)
+{
+	if (move_licenses(m, err) || move_reservations(m, err) || move_nodes(m, err))
+		return err->code;
+	return m->plan ? 0 : move_hand_over(m, "refresh", NULL, err);
+}
+
+static int stop_slurm(struct move *m, struct mu_err *err)
+{
+	if (move_hand_over(m, "check", NULL, &(struct mu_err){0}))
+		m->problems++;
+	if (move_forward_check(m, err))
+		return err->code;
+	if (m->problems && !m->plan)
+		return mu_fail(
+		    err, MU_EINVAL,
+		    "nothing has changed, because the queue moves only at the final switch; --plan "
+		    "also lists the jobs that cannot move");
+	if (!m->plan && move_saved_discard(err))
+		return err->code;
+	return run_sync(m, err) ? err->code : move_forward(m, err);
+}
+
+static int run_queue(struct move *m, struct mu_err *err)
+{
+	if (m->is_slurm_stopped)
+		move_report("Slurm:    was stopped by an earlier --queue");
+	else if (stop_slurm(m, err))
+		return err->code;
+	else if (m->plan || m->problems)
+		return 0;
+	if (move_saved_submit(m, err))
+		return err->code;
+	return m->plan || m->problems ? 0 : move_hand_over(m, "finish", NULL, err);
+}
+
+static int run_return(struct move *m, struct mu_err *err)
+{
+	if (!m->plan && move_saved_discard(err))
+		return err->code;
+	if (!m->without_muster)
+		return return_crontabs(m, err) ? err->code : move_back(m, err);
+	restore_crontabs(m);
+	return move_back_without_muster(m, err);
+}
+
 static int run_locked(struct move *m, struct mu_err *err)
 {
-	if (m->back && (return_crontabs(m, err) || move_back(m, err)))
-		return err->code;
-	if (!m->back && (move_licenses(m, err) || move_reservations(m, err) || move_nodes(m, err)))
-		return err->code;
-	if (!m->back && !m->without_jobs && (move_crontabs(m, err) || move_forward(m, err)))
-		return err->code;
-	if (!m->without_jobs && move_depend_settle(m, err))
-		return err->code;
-	if ((m->partitions || m->accounts || m->users) && !*m->has_selected)
-		cli_warning(m->cli, "no unfinished job is selected; if you expected one, check the names");
+	int code;
+
+	if (m->back)
+		code = run_return(m, err);
+	else if (m->without_jobs)
+		code = run_sync(m, err);
+	else
+		code = run_queue(m, err);
+	if (code)
+		return code;
 	return m->problems ? mu_fail(err, MU_EINVAL, "%u of the lines above need your attention", m->problems)
 			   : 0;
 }
@@ -129,7 +221,6 @@ int move_run(struct move *m, struct mu_err *err)
 
 	if (fd < 0)
 		return mu_fail(err, MU_EIO, "cannot open %s: %s", LOCK_PATH, strerror(errno));
-	m->has_selected = mu_arena_alloc(&m->cli->arena, sizeof *m->has_selected);
 	int code =
 	    flock(fd, LOCK_EX | LOCK_NB)
 		? mu_fail(err, MU_EBUSY, "another import is running; repeat this one when it has ended")

@@ -6,7 +6,9 @@
 
 enum { MOVE_MAX_JOB_ID = 67043328 }; /* the default of MaxJobId */
 
-/* Fills in the default paths, and what Slurm shows of its configuration. */
+/* Fills in the default paths. A SLURM_CONF that names Slurm's file, as from a site's profile, is removed. */
+void move_set_paths(struct move *m);
+/* Does that, and fills in what Slurm shows of its configuration. */
 int move_read_config(struct move *m, struct mu_err *err);
 /* A FirstJobId for Muster that leaves each scheduler about half of the IDs above NEXT_ID. */
 uint32_t move_first_job_id(uint32_t next_id);
@@ -14,5 +16,9 @@ uint32_t move_first_job_id(uint32_t next_id);
 int move_check(struct move *m, struct mu_err *err);
 /* After move_check. Prints the report. */
 int move_run(struct move *m, struct mu_err *err);
+/* Whether --queue has stopped Slurm, so that move_run continues without it, and without move_check. */
+bool move_has_stopped_slurm(struct move *m);
+/* Runs the script import-hand-over with one of its verbs. ACCOUNTS may be NULL. */
+int move_hand_over(struct move *m, const char *verb, const char *accounts, struct mu_err *err);
 
 #endif

@@ -128,8 +128,8 @@ int queue_note_end(const struct move *m, const struct queue_job *j, const char *
 
 	if (row->node_list && *row->node_list)
 		note = mu_arena_printf(&arena, "%s on %s", note, row->node_list);
-	if (name == j->name && j->own_count > 1)
-		note = mu_arena_printf(&arena, "Ended in Muster: see its sacct -j %u", j->own_id);
+	if (!mu_job_state_ended(row->state) || (name == j->name && j->own_count + j->ended_count > 1))
+		note = mu_arena_printf(&arena, "Moved to Muster: see its sacct -j %u", j->own_id);
 	note = strstr(j->admin_comment, note) ? j->admin_comment
 					      : mu_arena_printf(&arena, "%s;%s", note, j->admin_comment);
 	return slurm_change(m,
@@ -256,12 +256,6 @@ bool queue_is_returned(const Mu__JobRow *row)
 	       strncmp(note, QUEUE_RETURNED, strlen(QUEUE_RETURNED)) == 0;
 }
 
-bool queue_is_selected(const struct move *m, const struct queue_job *j)
-{
-	return move_selects(m, j->field[FIELD_PARTITION], j->field[FIELD_ACCOUNT],
-			    queue_number(j->field[FIELD_UID]));
-}
-
 /* Drops the records of earlier stays in this cluster, from which J has returned. */
 static void drop_earlier_stays(struct queue_job *j)
 {
@@ -321,7 +315,7 @@ int queue_read(const struct move *m, uint32_t only, struct queue *q, struct mu_e
 		complete_job(q, j);
 		*tail = j;
 		tail = &j->next;
-		code = j->record && !m->is_snapshot ? queue_read_own(m, q, j, err) : 0;
+		code = j->record && !m->is_snapshot && !m->without_muster ? queue_read_own(m, q, j, err) : 0;
 	}
 	return code;
 }

@@ -41,7 +41,7 @@ struct queue_job {
 	size_t own_count;
 	size_t ended_count; /* during a return: records of ended tasks, which follow the OWN_COUNT others */
 
-	/* Jobs that are linked by dependencies move together, or not at all. */
+	/* Jobs that are linked by dependencies return together, or not at all. */
 	struct queue_job *group;   /* towards the group's representative, which has NULL */
 	struct queue_job *blocker; /* of a representative: a member with an obstacle */
 	const char *obstacle;
@@ -68,7 +68,6 @@ uint32_t queue_number(const char *text); /* 0 if it is none */
 const char *queue_tasks_name(uint32_t array, const char *tasks, struct mu_arena *arena);
 
 bool queue_is_returned(const Mu__JobRow *row);
-bool queue_is_selected(const struct move *m, const struct queue_job *j);
 /* Whether J is the copy of a job that this cluster has taken. */
 bool queue_is_copy(const struct queue_job *j);
 /* Whether the records of A and B are the same, but for the fields of kind STATUS. */
@@ -84,7 +83,7 @@ bool queue_has_mark(const char *admin_comment);
 /* Holds and marks J in Slurm, with one request. SETTING is another word for scontrol update, or NULL. */
 int queue_mark(const struct move *m, struct queue_job *j, enum move_stage stage, const char *setting,
 	       struct mu_err *err);
-/* Notes in the copy J, or in its tasks NAME, how and where ROW has ended. Those then send no mail, and wait for no job. */
+/* Notes in the copy J, or in its tasks NAME, what has become of ROW. Those then send no mail, and wait for no job. */
 int queue_note_end(const struct move *m, const struct queue_job *j, const char *name, const Mu__JobRow *row,
 		   struct mu_err *err);
 /* Gives J its own hold and comment back. */

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/door.h"
@@ -23,6 +24,7 @@
 #include "cli/submit/host_file.h"
 #include "proto/base/map.h"
 #include "proto/base/printable.h"
+#include "proto/config/beside_slurm.h"
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/signals.h"
@@ -59,6 +61,7 @@ struct scancel {
 	uint32_t het_job; /* its first component was just chosen or declined, which decides for the others */
 	uint32_t *retry; /* pending jobs to signal again; NULL: they are reported instead */
 	size_t retries;
+	const Mu__ConfigRow *active; /* NULL until an ID names no job */
 };
 
 /* "5", "5.0", "5.batch", and "5_[1-3]" if the command line named those tasks. */
@@ -106,6 +109,13 @@ static bool is_worth_retrying(struct scancel *s, uint32_t job)
 	return row->priority && !row->array_job;
 }
 
+static bool may_be_in_slurm(struct scancel *s, uint32_t job)
+{
+	if (!s->active && muster_held_config(s->cli, &s->active, &(struct mu_err){0}))
+		return false;
+	return mu_conf_is_slurm_job_id(s->active->config, job);
+}
+
 static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t step, int code,
 		     const char *text)
 {
@@ -117,6 +127,11 @@ static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t st
 	/* Otherwise a job that is over already is no failure, and is told only to those who watch. */
 	bool over = gone && !looked_up && (code == MU_EALREADYDONE || !has_step);
 
+	if (gone && may_be_in_slurm(s, job)) {
+		cli_error(s->cli, "Kill job error on job id %u: that is the ID of a job in Slurm; use in-slurm scancel", job);
+		s->exit_code = 1;
+		return;
+	}
 	if (code == MU_EPENDING && has_step && !s->signal) /* As in Slurm, there is nothing to cancel. */
 		return;
 	if (code == MU_EPERM && checks_step) {

@@ -9,6 +9,7 @@ import socket
 import subprocess
 
 import slurm_packages
+from driver import isolation
 from harness import SLOW, TOP, Failed, Skip, check, equal, local, wait_until
 
 DATA = pathlib.Path(TOP, "tests/compat/move")
@@ -55,11 +56,23 @@ exec /usr/bin/unshare $user --root %s --wd "$PWD" /usr/bin/%s "$@"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "SLURM_CONF": str(DIR / "slurm.conf"), "TZ": "UTC"}
 
 
+def own_host_files():
+    """Keeps what the import writes to /etc and /var/lib from the host. Call it before a cluster starts."""
+    equal(isolation.libc.unshare(isolation.CLONE_NEWNS), 0, "the result of unshare")
+    subprocess.run(["sh", "-ec", """mount --make-rprivate /; mkdir /run/own; mount -t tmpfs none /run/own; cp /etc/hosts /run/own
+        for d in /etc /var/lib; do
+            mkdir -p /run/own$d/up /run/own$d/work
+            mount -t overlay -o lowerdir=$d,upperdir=/run/own$d/up,workdir=/run/own$d/work none $d
+        done
+        cat /run/own/hosts >/etc/hosts; rm -rf /etc/muster /etc/slurm /var/lib/muster-import"""], check=True)
+
+
 class Recorded:
     """The test's own steps in Slurm do nothing here: their effects are in the recorded answers."""
     options = ("--slurm-bin", DIR / "bin", "--slurm-conf", DIR / "slurm.conf")
 
     def __init__(self):
+        own_host_files()
         (DIR / "bin/faults").mkdir(parents=True)
         (DIR / "bin/faults").chmod(0o777)
         local.write(str(DIR / "bin/calls"), "", 0o666)
@@ -81,6 +94,12 @@ class Recorded:
 
     def before(self, pattern, script):
         """Runs the script before the import's next command that matches. If the script fails, so does the command."""
+
+    def restart(self):
+        """Starts the daemons that --queue has stopped. The partition is then up again."""
+
+    def close(self):
+        self.do("scontrol update PartitionName=debug State=INACTIVE")
 
     def configure(self, old, new):
         (DIR / "slurm.conf").write_text((DIR / "slurm.conf").read_text().replace(old, new))
@@ -137,6 +156,17 @@ class Real(Recorded):
         self.stop("/usr/sbin/slurmdbd -D")
         local.write(str(DIR / "slurmdbd.conf"), SLURMDBD_CONF + lines, 0o600)
         self.launch("/usr/sbin/slurmdbd -D", 6819)
+
+    def restart(self):
+        stopped = {"/usr/sbin/slurmdbd -D": 6819, "/usr/sbin/slurmctld -D": 6817}
+        for line, port in list(stopped.items()):
+            with socket.socket() as probe:
+                if probe.connect_ex(("127.0.0.1", port)) == 0:
+                    del stopped[line]
+                else:
+                    self.daemons.pop(line).wait(60 * SLOW)
+        for line, port in stopped.items():
+            self.launch(line, port)
 
     def start(self):
         local.write(str(DIR / "slurmdbd.conf"), SLURMDBD_CONF, 0o600)

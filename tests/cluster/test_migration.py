@@ -100,17 +100,16 @@ def test_move_real_look(t):
 
 def check_moves_again(s):
     s.slurm.do("scontrol update PartitionName=debug State=down")
-    s.submit("sbatch -H job; sbatch -H -a 1-2 job; sbatch -N2 job; sbatch -N1 : -N2 job", 5)
-    reports(s.move().ok(), dict.fromkeys((1, 2, 3, 4), "cannot hold it"))
-    s.slurm.do("scontrol update NodeName=n1 State=drain Reason=muster")
-    reports(s.move().ok(), {1: "moved (", 2: "moved (", 3: "cannot hold it", 4: "cannot hold it"})
+    s.submit("sbatch -H job; sbatch -H -a 1-2 job; sbatch -H -N2 job; sbatch -H -N1 : -N2 job", 5)
+    s.take_nodes("n1")
+    reports(s.switch("--plan").ok(), dict.fromkeys((1, 2, 3, 4), "would move"))  # Two of them need nodes that Muster lacks so far.
     s.slurm.do("scancel 3 4")
+    reports(s.move().ok(), {1: "moved (", 2: "moved ("})
     for _ in range(2):
+        s.slurm.restart()
         reports(s.move("--return").ok(), {1: "returned", 2: "returned"})
         wait_until("the purge of the returned jobs", 60, lambda: not s.words("squeue", "-h", "-t", "all"))
-        s.slurm.before("JobId=1 .*moved", "false")
-        s.move().refused("stopped at job 1")
-        reports(s.move().ok(), {2: "moved ("})
+        reports(s.switch().ok(), {1: "moved (", 2: "moved ("})
     s.c.run("scontrol", "release", "1,2", user=USER).ok()
     wait_until("the moved jobs", 60, lambda: not s.words("squeue", "-h"))
     equal(s.words("sacct", "-nXP", "-j", "1,2", "-o", "State"), ["COMPLETED"] * 3, "the records of jobs that moved three times")
@@ -131,12 +130,13 @@ def check_own_jobs_return(s):
     others = [submit("-d", "afterok:%d" % first, "-G1", "job"), submit("-H", "--export=NONE", "--gres=gpu:1", "-L", "tool", "job"),
               submit("-n1", ":", "-n2", "job")]
     odd = submit("--retries=2", "job")
-    reports(s.move("--return", "--user=root").ok(), {})
+    s.slurm.restart()
+    s.slurm.do("scontrol update PartitionName=debug State=down")
     for call in ("JobId=7 .*moved", "JobId=8 .*returning", "release 7"):
         s.slurm.before(call, "false")
         s.move("--return").refused("repeat")
         if call.endswith("moved"):
-            check("return was interrupted" in s.move("--queue", "--plan").ok().out, "an unmarked copy would move")
+            check("return was interrupted" in s.move("--queue", "--plan").refused().out, "an unmarked copy would move")
             s.slurm.do("scontrol release 7", USER)
             s.slurm.expect("echo $((($(date +%s -d $(squeue -h -j 7 -O EligibleTime)) - $(date +%s)) / 86400 > 3000))", "1")
     reports(s.move("--return").refused("attention"), {**dict.fromkeys([first, *others], "returned as"), odd: "--retries"})
@@ -169,9 +169,7 @@ def check_tables_stay(s):
         out = s.move("--return").refused("attention").out
         check(why in out, "the report: %s", out)
 
-    with open(os.path.join(s.c.dir, "muster.conf"), "a") as conf:
-        conf.write("ScronParameters=enable\n")
-    s.words("scontrol", "reconfigure")
+    s.configure("ScronParameters=enable")
     (WORK / "hosts").write_text("n1\n")
     stays("--nodefile=%s/hosts" % WORK, "root must not read")
     s.slurm.do("printf '#SCRON --chdir=/tmp\\n0 3 29 2 * echo kept\\n' | scrontab -", USER)
@@ -249,7 +247,7 @@ def test_pilot_configuration(t):
         return c.run("muster", "import", "slurm", "--pilot", "--into", into, *slurm.options, *words)
 
     derive("--account", "a b").refused("commas")
-    derive("--user", "a").refused("--queue")
+    derive("--user", "a").refused("--hand-over")
     equal(derive("--account", "lab").ok().out, derive("--account", "lab").ok().out, "a second run")
     check("PartitionName=p has its own" in derive("--account", "lab").ok().err, "no warning about AllowAccounts")
     check("DenyAccounts of PartitionName=q" in derive("--account", "lab").ok().err, "no warning about DenyAccounts")

@@ -46,6 +46,21 @@ class Site:
         program = os.path.join(self.c.dir, "bin", "muster")
         return self.c.run(program, "import", "slurm", *(words or ["--queue"]), *self.slurm.options, timeout=300, **options)
 
+    def configure(self, line):
+        with open(os.path.join(self.c.dir, "muster.conf"), "a") as conf:
+            conf.write(line + "\n")
+        self.words("scontrol", "reconfigure")
+
+    def take_nodes(self, nodes):
+        self.slurm.do("scontrol update NodeName=%s State=drain Reason=muster" % nodes)
+
+    def switch(self, *words):
+        """The final switch, once Slurm's jobs have ended."""
+        self.move("--hand-over", "all").ok()
+        self.slurm.close()
+        self.slurm.expect("squeue -h -t R,CG")
+        return self.move("--queue", *words)
+
     def words(self, *command):
         return self.c.run(*command, env={"TZ": "UTC"}).ok().out.split()
 
@@ -99,9 +114,9 @@ scontrol update JobId=7 TimeLimit=3 MinMemoryNode=300 Gres=gpu:2 Name=renamed
 scontrol update JobId=15 NumNodes=2-2
 """
 LEFT = {1: "environment is unavailable", 13: "arguments were quoted", 14: "V has several lines", 15: "NumNodes",
-        16: "job 2 (it has started", 17: "link it to job 18", 18: "command line was quoted", 19: "interactive"}
-TOO_EARLY = {20: "stays in Slurm"}  # Its reservation is on a drained node.
-MOVED = (3, 6, 7, 8, 9, 10, 11, 20)
+        18: "command line was quoted", 19: "interactive"}
+HANDLER, REQUEUED, LICENSED = 23, 24, 26
+MOVED = (3, 6, 7, 8, 9, 10, 11, 13, 14, 16, 20)
 
 
 def fill_slurm(s):
@@ -131,82 +146,109 @@ def check_rights(s):
     check(b"only root can move" in wire.one(reply, 2, b""), "the controller answers %s", reply)
 
 
-def check_first_import(s):
-    reports(s.move("--queue", "--plan").ok(), {**LEFT, **dict.fromkeys(MOVED, "would move"), 3: "at most 2 of its tasks"})
-    equal(([call for call in s.slurm.calls() if "update" in call], s.words("squeue", "-h"), s.words("sinfo", "-hT")[:1] == ["course"]),
-          ([], [], False), "what --plan changed")
+def changes(s):
+    return [call for call in s.slurm.calls() if re.search("update|shutdown|scancel", call)]
+
+
+def check_refusals(s):
+    """Nothing moves before the final switch, nor while one job cannot."""
+    conditions = ("--hand-over all", "State=INACTIVE: debug", "3 jobs still run")
+    out = s.move().refused("nothing has changed").out
+    equal([text for text in conditions if not re.search("^Not yet: .*" + text, out, re.M)], [], "conditions that are not in " + out)
+    plan = s.move("--queue", "--plan").refused()
+    reports(plan, {**dict.fromkeys((*MOVED, 17), "would move"), **LEFT, 3: "at most 2 of its tasks"})
+    equal(s.words("sinfo", "-hT")[:1] == ["course"], False, "whether --plan has made a reservation")
     (WORK / "tasks").touch()
-    s.slurm.expect("sacct -nXP -j 3 -o State", "COMPLETED", "COMPLETED", "PENDING")
-    reports(s.move().ok(), {**LEFT, **dict.fromkeys(MOVED, "moved ("), **TOO_EARLY})
+    (WORK / "gate").touch()
+    s.slurm.expect("sacct -nXP -j 2,3 -o State", "COMPLETED", "COMPLETED", "COMPLETED", "PENDING")
+    reports(s.switch().refused("attention"), LEFT)
+    equal((changes(s), s.words("squeue", "-h")), ([], []), "what the refused imports have changed")
+    s.slurm.do("scancel 1 15 17 18 19")
+
+
+def check_races(s):
+    """From a forgotten shell, 21 is cancelled while the jobs are being held, and a task of 22 just before Slurm stops."""
+    s.slurm.do("scontrol update PartitionName=debug State=down")
+    s.submit("sbatch job; sbatch -H -a 1-3 job", 22)
+    s.slurm.before("JobId=22_", "scancel 21")
+    s.switch("--accept-ambiguous").refused("no job has moved", "job 21 has changed")
+    s.slurm.expect("squeue -h -O JobID,Reason,admin_comment | grep -E 'Held|muster' | cut -c1-2 | tr -d _", "8", "9", "22")
+    s.slurm.before("shutdown slurmctld", "scancel 22_2")
+    s.switch("--accept-ambiguous").refused("cancelled in Slurm at the last moment", "start slurmctld")
+    equal(s.words("squeue", "-h"), [], "jobs in Muster")
+    s.slurm.restart()
+
+
+def check_switch(s):
+    """Muster has room for each job, but at first not for all."""
+    s.configure("MaxJobCount=20")
+    first = s.switch("--accept-ambiguous").refused("attention")
+    check("slurmctld is stopped" in first.out and "slurmdbd is stopped" in first.out and "Job 20: waits in" in first.out, "%s", first.out)
+    s.slurm.do("for command in 'scancel 8' 'sacct -j 8'; do if timeout 5 $command; then exit 1; fi; done", USER)
+    s.c.run("scancel", 20).refused("in Slurm")
+    subprocess.run(["sed", "-i", "/^MaxJobCount=/d", os.path.join(s.c.dir, "muster.conf")], check=True)
+    s.words("scontrol", "reconfigure")
+    second = s.move().ok()
+    second.out = first.out + second.out
+    reports(second, dict.fromkeys((*MOVED, 22), "moved ("))
+    reports(s.move().ok(), {})
+    equal(s.words("squeue", "-hr", "-j", 22, "-o", "%K:%r"), ["1:JobHeldUser", "3:JobHeldUser"], "the tasks that were not cancelled")
     equal(s.words("sinfo", "-hN", "-n", "n[1-3]", "-o", "%N:%E"), "n1:In use by Slurm n2:bad fan n3:new".split(), "drains")
     for what, parts in (("reservation course", "StartTime=2090-01-01T00:00:00 Duration=01:00:00 Nodes=n2 Users=" + USER),
-                        ("job 3", "ArrayTaskThrottle=2"), ("job 7", "JobName=renamed TimeLimit=00:03:00 MinMemoryNode=300M Licenses=tool"),
+                        ("job 3", "ArrayTaskThrottle=2"), ("job 7", "JobName=renamed TimeLimit=00:03:00 MinMemoryNode=300M"),
                         ("job 8", "Reason=JobHeldUser MailUser=x@example.org MailType=END"), ("job 9", "Reason=JobHeldAdmin Nice=-5"),
                         ("job 10", "EligibleTime=2090-01-01T00:00:00 Dependency=afterok:6(unfulfilled),afterany:8(unfulfilled)"),
                         ("job 12", "HetJobId=11 NumTasks=2")):
         equal(set(parts.split()) - set(s.words("scontrol", "show", *what.split())), set(), "missing from " + what)
-    s.slurm.expect("squeue -h -j 6 -o %V", *s.words("squeue", "-h", "-j", 6, "-o", "%V"))
+    equal(s.words("squeue", "-h", "-j", 7, "-o", "%W")[0].removesuffix(":1"), "tool", "the licenses of job 7")
     s.c.run("scontrol", "release", 9, user=USER).refused()
-    s.c.run("sbatch", "-d", "afterany:2", "--wrap", "true").refused("dependency")
-    s.slurm.do("scontrol release 8 || true", USER)
-    s.slurm.do("scontrol release 7; scancel 1 15 17 18 19")
-    reports(s.move("--queue", "--accept-ambiguous").ok(), {7: "is held again", 13: "moved (", 14: "moved (", 16: LEFT[16], **TOO_EARLY})
-
-
-def check_races(s):
-    """21 is cancelled and 22 starts just before the hold. The import then fails after the submission of 23."""
-    s.submit("sbatch job; DO='echo $SLURM_RESTART_COUNT' GATE=again sbatch job; sbatch -H job", 23)
-    s.slurm.before("JobId=21 ", "scancel 21")
-    s.slurm.before("JobId=22 ", "scontrol update PartitionName=debug State=up; until squeue -h -j 22 -t R | grep .; do sleep 0.2; done")
-    s.slurm.before("JobId=23 .*moved", "false")
-    s.move().refused("stopped at job 23", "repeat")
-    reports(s.move().ok(), {16: LEFT[16], 22: "has started", **TOO_EARLY})
-    s.slurm.expect("squeue -h -j 22,23 -O Reason,admin_comment:30", "None", "JobHeldAdmin", "muster:moved:user;")
-    equal({job: row[0] for job, row in s.c.states(21, 22, 23).items()}, {23: "PENDING"}, "jobs in Muster")
+    s.c.run("scancel", 22, user=USER).ok()
 
 
 def check_runs(s):
-    s.c.run("scontrol", "update", "NodeName=n[2-3]", "State=RESUME").ok()
-    s.slurm.do("scontrol update NodeName=n[2-3] State=drain Reason=muster")
-    wait_until("the end of the moved jobs", 60, lambda: sorted(map(int, s.words("squeue", "-h", "-o", "%F"))) == [8, 9, 10, 23])
-    reports(s.move("--queue", "--user", "root").ok(), {})
-    s.slurm.expect("sacct -nXP -j 7 -o AdminComment | grep -c 'COMPLETED in Muster on n[23]' || true", "1")
-    reports(s.move("--queue", "--user", USER, "--partition", "x,DEBUG").ok(), {16: LEFT[16], 20: "moved ("})
+    s.words("scontrol", "delete", "reservation=spare")
+    wait_until("the end of the moved jobs", 60, lambda: sorted(map(int, s.words("squeue", "-h", "-o", "%F"))) == [8, 9, 10, 20])
     for name, text in (("out 6", "6\nhello é '\"\\ =|\nx=1 0027 65534 a -n2|\nJobId=9\nstep\nstep\n"), ("slurm-7.out", "a  b -t 1\n0,1\n"),
                        ("slurm-3_5.out", "3_5\n4 1\n"), ("slurm-11.out", "11\n"), ("slurm-13.out", "13\n3\n"),
                        ("slurm-14.out", "14\na\nb\n")):
         equal(((WORK / name).read_text(), (WORK / name).owner()), (text, USER), name)
-    equal(sorted(note.job for note in notes("start") if note.by == "muster"), ["11", "13", "14", "3_5", "3_7", "6"], "runs in Muster")
+    equal(sorted(note.job for note in notes("start") if note.by == "muster"), ["11", "13", "14", "16", "3_5", "3_7", "6"], "runs in Muster")
 
 
 def check_return(s):
-    own = s.c.sbatch("-d", "afterok:23", "--idle-output=9", "--wrap", "true")
-    back, left = (8, 9, 10, 20), {23: "link it to job %d" % own, own: "which Slurm lacks"}
-    reports(s.move("--return", "--plan").ok(), {**dict.fromkeys(back, "would return"), **left})
+    own = s.c.sbatch("-d", "afterok:20", "--idle-output=9", "--wrap", "true")
+    s.slurm.restart()
+    s.slurm.expect("squeue -h -j 6 -o %V", *s.words("sacct", "-nXP", "-j", 6, "-o", "Submit"))
+    s.slurm.do("scontrol release 8 || true", USER)
+    # Job 6 has succeeded, which only Muster knows.
+    s.submit("sbatch -d afternotok:6 job", HANDLER)
+    s.move("--return", "--without-muster").refused("controllers answer")
+    back, left = (8, 9, 10), {20: "link it to job %d" % own, own: "which Slurm lacks", HANDLER: "lacks the result of job 6"}
+    reports(s.move("--return", "--plan").refused("attention"), {**dict.fromkeys(back, "would return"), **left})
     s.slurm.before("uhold 8", "false")
     s.move("--return").refused("repeat")
-    s.move().refused("complete it with --return")
-    reports(s.move("--return").ok(), {**dict.fromkeys(back, "returned"), **left})
-    equal(sorted(map(int, s.words("squeue", "-h", "-o", "%i"))), [23, own], "jobs left in Muster")
-    s.slurm.expect("squeue -h -o %i", "2", "8", "9_[1-40:3]", "10", "16", "20", "22", "23")
-    s.slurm.expect("squeue -h -j 8,9 -O Reason,admin_comment; squeue -h -j 10 -O EligibleTime,Dependency:40",
-                   "JobHeldUser", "JobHeldAdmin", "ask", "first", "2090-01-01T00:00:00", "afterany:8(unfulfilled)")
+    check("complete that with --return" in s.move("--queue", "--plan").refused().out, "a job would move during its return")
+    reports(s.move("--return").refused("attention"), {**dict.fromkeys(back, "returned"), **left})
+    equal(sorted(map(int, s.words("squeue", "-h", "-o", "%i"))), [20, own], "jobs left in Muster")
+    s.slurm.expect("squeue -h -o %i", "8", "9_[1-40:3]", "10", str(HANDLER))
+    s.slurm.expect("squeue -h -j 8,9,%d -O Reason,admin_comment; squeue -h -j 10 -O EligibleTime,Dependency:40" % HANDLER,
+                   "JobHeldUser", "JobHeldUser", "(null)", "JobHeldAdmin", "ask", "first",
+                   "2090-01-01T00:00:00", "afterany:8(unfulfilled)")
+    s.slurm.expect("sacct -nXP -j 7 -o AdminComment | grep -c 'COMPLETED in Muster on n[4-6]' || true", "1")
     for job in (6, own):
         check("submitted" in s.c.run("muster", "events", "--job", job).ok().out, "muster events lacks the submission of job %d", job)
+    s.words("scancel", 20, own)
 
 
-def check_requeued(s):
-    s.slurm.do("scancel 8 9 10 16 20; scontrol requeuehold 22")
-    s.slurm.expect("squeue -h -j 22 -o %T; sacct -nXP -j 22 -o State", "PENDING", "PENDING")
-    reports(s.move().ok(), {22: "release it first"})
-    s.slurm.do("scontrol release 22; scontrol uhold 22")
-    s.slurm.do("scontrol update JobId=22 StartTime=now; setpriv --reuid %s --regid users --clear-groups sbatch -H job" % USER)
-    s.submit("true", 24)
-    reports(s.move().ok(), {22: "held)", 24: "not a member of the job's group"})
-    (WORK / "again").touch()
-    s.c.run("scontrol", "release", 22, user=USER).ok()
-    s.c.wait_ended(22)
-    equal((WORK / "slurm-22.out").read_text().split()[-2:], ["22", "1"], "the second run's ID and restart count")
+def check_odd_holds(s):
+    s.slurm.do("scancel 8 9 10 %d" % HANDLER)
+    s.submit("DO='echo $SLURM_RESTART_COUNT' GATE=again sbatch job", REQUEUED)
+    s.slurm.expect("grep -c '^start %d ' runs || true" % REQUEUED, "1")
+    s.slurm.do("scontrol requeuehold %d; setpriv --reuid %s --regid users --clear-groups sbatch -H job" % (REQUEUED, USER))
+    s.slurm.expect("squeue -h -j {0},{1} -o %T; sacct -nXP -j {0},{1} -o State".format(REQUEUED, REQUEUED + 1), *["PENDING"] * 4)
+    reports(s.move("--queue", "--plan").refused(), {REQUEUED: "release it first", REQUEUED + 1: "not a member of the job's group"})
+    s.slurm.do("scontrol update PartitionName=debug State=down; scontrol release {0}; scontrol uhold {0}; "
+               "scontrol update JobId={0} StartTime=now; scancel {1}".format(REQUEUED, REQUEUED + 1))
 
 
 TABLE = "# nightly\n#SCRON -t 5 --chdir=/tmp\n0 3 29 2 * echo hi\n5 3 29 2 * %s --version\n"
@@ -216,52 +258,71 @@ RESOURCES = "sacctmgr -i add cluster other; " + "; ".join("sacctmgr -i add resou
 
 
 def check_licenses_and_paths(s):
-    s.slurm.do("scontrol update PartitionName=debug State=down; " + RESOURCES + "; scancel 24")
+    s.slurm.do(RESOURCES)
     s.slurm.expect("scontrol show lic | grep -o '[a-z]*@[a-z]*'", "abs@rlm", "ansys@flex")
     s.submit("sbatch -H -L ansys@flex:2 job; sbatch -H --wrap '/usr/bin/srun echo ok'; "
              "RUN=/opt/slurm/bin/srun sbatch -H --wrap '$RUN true'; "
-             "printf '#!/bin/sh\\n# was: /usr/bin/srun\\nsrun true >/tmp/logs/srun\\n' >plain; sbatch -H plain", 28)
-    check("License abs@rlm: would be created" in s.move("--queue", "--plan").ok().out, "the plan lacks a license")
+             "printf '#!/bin/sh\\n# was: /usr/bin/srun\\nsrun true >/tmp/logs/srun\\n' >plain; sbatch plain", LICENSED + 3)
+    check("License abs@rlm: would be created" in s.move("--queue", "--plan").refused().out, "the plan lacks a license")
     equal(s.words("sacctmgr", "-nP", "show", "resource"), [], "the resources after --plan")
-    reports(s.move().ok(), {25: "moved (", 26: "calls Slurm's /usr/bin/srun by path", 27: "uses RUN", 28: "moved ("})
+    reports(s.switch().refused("attention"), {LICENSED + 1: "calls Slurm's /usr/bin/srun by path", LICENSED + 2: "uses RUN"})
     equal(sorted(s.words("sacctmgr", "-nP", "show", "resource", "withclusters",
                          "format=Name,Server,ServerType,Count,Flags,Allowed,Description")),
           ["abs|rlm||20|Absolute|7|abs", "ansys|flex|flexlm|10||50|big|solver"], "the resources")
-    s.c.run("scancel", 25, 28).ok()
-    s.slurm.do("scancel 26 27")
+    s.slurm.do("scancel %d %d" % (LICENSED + 1, LICENSED + 2))
 
 
 def check_tables(s):
     def install(program):
+        s.slurm.do("scontrol update PartitionName=debug State=down")
         s.slurm.do("printf '%s' | scrontab -" % (TABLE % program), USER)
+        s.slurm.close()
 
     install("/usr/bin/squeue")
     out = s.move().refused("need your attention").out
-    check("Table of %s: stays in Slurm: it calls Slurm's /usr/bin/squeue" % USER in out and "License" not in out, "the report: %s", out)
+    check("Table of %s: cannot move: it calls Slurm's /usr/bin/squeue" % USER in out and "License" not in out, "the report: %s", out)
     install("squeue")
     check("ScronParameters=enable" in s.move("--queue", "--plan").refused().out, "the plan does not name the missing setting")
-    with open(os.path.join(s.c.dir, "muster.conf"), "a") as conf:
-        conf.write("ScronParameters=enable\n")
-    s.c.run("scontrol", "reconfigure").ok()
-    plan = s.move("--queue", "--plan").ok()
-    check("Table of %s: would move" % USER in plan.out, "the plan: %s", plan.out)
-    reports(plan, {})
+    s.configure("ScronParameters=enable")
+    check("Table of %s: would move" % USER in s.move("--queue", "--plan").ok().out, "the plan lacks the table")
     s.slurm.before("scrontab -u %s -$" % USER, "false")
     check("repeat the import at once" in s.move().refused().out, "an interrupted move of a table is not reported")
-    reports(s.move().ok(), {})
+    moved = s.move().ok()
+    reports(moved, {REQUEUED: "held)", LICENSED: "held)", LICENSED + 3: "moved ("})
+    check("slurmdbd serves other clusters" in moved.out, "the report: %s", moved.out)
     equal(s.c.run("scrontab", "-l", user=USER).ok().out, TABLE % "squeue", "the table in Muster")
     equal(sorted(s.words("squeue", "-h", "-n", "echo,squeue", "-o", "%j:%u")), ["echo:" + USER, "squeue:" + USER], "its jobs")
+    (WORK / "again").touch()
+    s.c.run("scontrol", "release", REQUEUED, user=USER).ok()
+    s.c.wait_ended(REQUEUED, LICENSED + 3)
+    equal((WORK / ("slurm-%d.out" % REQUEUED)).read_text().split()[-2:], [str(REQUEUED), "1"], "the second run's ID and restart count")
+
+
+def check_return_without_muster(s):
+    """Two of the three jobs have run, and Slurm has idle nodes."""
+    s.c.stop("c1")
+    s.slurm.restart()
     s.slurm.expect("squeue -h -n echo,squeue; scrontab -u %s -l | grep -vc '^#MOVED TO MUSTER: \\|^$' || true" % USER, "0")
-    check("Table of %s: returned" % USER in s.move("--return").ok().out, "the table did not return")
-    s.c.run("scrontab", "-l", user=USER).refused("no crontab")
-    s.slurm.expect("squeue -h -n echo,squeue -o %j", "echo", "squeue")
-    s.slurm.do("scrontab -r", USER)
+    impatient = WORK / "impatient.conf"
+    impatient.write_text("Include %s/muster.conf\nMessageTimeout=1\n" % s.c.dir)
+    env = {"SLURM_CONF": str(impatient)}
+    s.move("--hand-back", "all", env=env).ok()
+    s.move("--return", env=env).refused("--without-muster")
+    back = s.move("--return", "--without-muster", env=env).ok()
+    reports(back, {REQUEUED: "probably run", LICENSED: "no sign of a run", LICENSED + 3: "probably run, see %s/slurm-" % WORK})
+    check("Table of %s: returned" % USER in back.out, "the table did not return")
+    reports(s.move("--return", "--without-muster", env=env).ok(), {})
+    s.slurm.expect("squeue -h -n job,plain -o %r; squeue -h -n echo,squeue -o %j", *["JobHeldUser"] * 3, "echo", "squeue")
+    s.slurm.expect("scrontab -u %s -l" % USER, *(TABLE % "squeue").split())
+    s.slurm.do("scrontab -r; scontrol release %d" % LICENSED, USER)
+    s.slurm.expect("sacct -nXP -j %d -o State" % LICENSED, "COMPLETED")
+    s.c.start("c1")
 
 
 def odd_queue(t, slurm):
     s = Site(t, slurm)
-    for step in (check_rights, fill_slurm, check_first_import, check_races, check_runs, check_return, check_requeued,
-                 check_licenses_and_paths, check_tables):
+    for step in (check_rights, fill_slurm, check_refusals, check_races, check_switch, check_runs, check_return, check_odd_holds,
+                 check_licenses_and_paths, check_tables, check_return_without_muster):
         step(s)
 
 
@@ -287,7 +348,7 @@ def test_move_changed_answers(t):
     s = Site(t, slurm_beside.Recorded())
     for option in ("-w /etc/hosts", "--nodefile=hosts"):
         out = plan_with(s, "--chdir=/tmp\\n0 3 29 2 * echo hi\\n5 3 29 2 * squeue", option + "\\n0 3 29 2 * squeue").refused().out
-        check("stays in Slurm: it names a file of nodes" in out, "root may read a file that a user's table names: %s", out)
+        check("cannot move: it names a file of nodes" in out, "root may read a file that a user's table names: %s", out)
     out = plan_with(s, "/usr/bin/srun echo ok", "${RUN:-/usr/bin/srun} echo ok", failing="sacctmgr").refused().out
     check("Licenses: not copied" in out, "the failure of sacctmgr is not reported: %s", out)
     check("calls Slurm's /usr/bin/srun by path" in out, "a path in a variable's default is not found: %s", out)
@@ -307,7 +368,7 @@ def test_move_without_a_database(t):
         program.unlink()
         program.write_text("#!/bin/sh\n%s\n" % scripts.get(name, ""))
         program.chmod(0o755)
-    out = Site(t, slurm).move("--queue", "--plan").ok().out
+    out = Site(t, slurm).switch("--plan").ok().out
     check("Job IDs" in out and "License" not in out, "the report: %s", out)
 
 
@@ -324,13 +385,14 @@ def test_move_real_remainder(t):
     """A job without a PATH finds Muster's srun, and an array returns without the tasks and the begin time that it lost here."""
     with slurm_beside.real() as slurm:
         s = Site(t, slurm)
-        slurm.do("scontrol update NodeName=n[1-3] State=drain Reason=muster")
+        s.take_nodes("n[1-3]")
         s.submit("sbatch -H -b 2090-01-01 -a 1-9 job; sbatch --export=NIL --wrap 'srun /bin/echo step'", 2)
-        s.move().ok()
+        s.switch().ok()
         s.c.wait_ended(2)
         equal((WORK / "slurm-2.out").read_text(), "step\n", "the step's output")
         s.c.run("scontrol", "update", "JobId=1", "StartTime=now", user=USER).ok()
         s.c.run("scancel", "1_2", "1_[5,7,9]", user=USER).ok()
+        slurm.restart()
         slurm.before("uhold 1", "false")
         s.move("--return").refused("repeat")
         reports(s.move("--return").ok(), {1: "returned"})
@@ -382,7 +444,7 @@ def check_reservations(s):
              "float": "StartTime=now+6hours Nodes=n3 Flags=time_float", "gpu": "StartTime=now+8hours Nodes=n3 TRES=gres/gpu=2"}
     for name, words in kinds.items():
         s.slurm.do("scontrol create reservation=%s Users=root Duration=60 %s" % (name, words))
-    equal([s.move().ok().out.count(": created") for _ in range(2)], [len(kinds), 0], "reservations created by two imports")
+    equal([s.move("--sync").ok().out.count(": created") for _ in range(2)], [len(kinds), 0], "reservations created by two imports")
     for name in kinds:
         keys = ("Nodes=", "Licenses=", "Duration=" if name == "float" else "EndTime=", "NodeCnt=" if name == "gpu" else "CoreCnt=")
         if name == "all":  # In Muster, it has the spare nodes too.
@@ -396,7 +458,7 @@ def check_reservations(s):
 
 @test(sizes="full", seconds=900, prolog=False)
 def test_move_real_nodes(t):
-    """The manual's procedure with 50 mixed jobs: over one node at a time, and back."""
+    """The manual's procedure with 50 mixed jobs, and back."""
     with slurm_beside.real() as slurm:
         s, jobs = Site(t, slurm), mixed_jobs()
         s.submit("for n in n1 n2 n3; do GATE=$n sbatch --exclusive -w $n job; done", 3)
@@ -406,40 +468,30 @@ def test_move_real_nodes(t):
         # aftercorr comes last, because Slurm then gives the tasks IDs of their own.
         slurm.do("scontrol update JobId=9 Dependency=afterok:2,afterany:10; scontrol update JobId=5 Dependency=aftercorr:4")
         slurm.expect("squeue -h -j 5 -o %K", *"123456")
-        # The first import is killed between the hold of a job and its submission.
-        slurm.before("JobId=22 .*moving", "kill -9 $(cut -d' ' -f4 /proc/$PPID/stat)")
-        killed = s.move()
-        slurm.expect("squeue -h -j 22 -o %r", "JobHeldAdmin")
-        killed.out += s.move().ok().out
-        reports(killed, {**dict.fromkeys(jobs, "moved ("), **dict.fromkeys((9, 10, 11, 21), "stays")})
-        # A job that cannot move waits for one that has.
-        late = int(slurm.do("sbatch --parsable -d afterok:12 -G2 --ntasks-per-gpu=2 job", USER))
-        jobs[late] = ("", [12])
         check_reservations(s)
-        slurm.stop("/usr/sbin/slurmctld -D")
-        s.move().refused("Unable to contact slurm controller")
-        slurm.launch("/usr/sbin/slurmctld -D", 6817)
+        s.take_nodes("n[1-3]")
         for node in NODES:
-            slurm.do("scontrol update NodeName=%s State=DRAIN Reason=muster" % node)
-            check("Node %s: moved" % node not in s.move().ok().out, "%s moved under a job of Slurm", node)
             (WORK / node).touch()
-            wait_until("the move of " + node, 90, lambda: "Node %s: moved" % node in s.move().ok().out, 1)
-            wait_until("a job on " + node, 60, lambda: any(n.by == "muster" and node in nodes_of(n) for n in notes()))
+        slurm.expect("sacct -nXP -j 1,2,3 -o State", *["COMPLETED"] * 3)
+        # One import is killed while it holds the jobs, and the next when it has stopped Slurm.
+        for call in ("JobId=22 .*moving", "show cluster"):
+            slurm.before(call, "kill -9 $(cut -d' ' -f4 /proc/$PPID/stat)")
+            equal((s.switch("--accept-ambiguous").code, s.words("squeue", "-h")), (-9, []), "the end of the import, and Muster's jobs")
+        reports(s.move().ok(), dict.fromkeys(jobs, "moved ("))
         own = s.c.sbatch("job", user=USER, cwd=WORK)
-        wait_until("all but the held jobs", 120, lambda: s.move().ok() and len(s.words("squeue", "-h", "-o", "%F")) == 11, 1)
-        reports(s.move("--return").ok(), dict.fromkeys(range(40, 51), "returned"))
+        wait_until("all but the held jobs", 180, lambda: len(s.words("squeue", "-h", "-o", "%F")) == 12, 1)
+        s.c.run("scontrol", "update", "NodeName=n[1-3]", "State=DRAIN", "Reason=slurm").ok()
+        slurm.restart()
+        reports(s.move("--return").ok(), dict.fromkeys((21, *range(40, 51)), "returned"))
         slurm.do("scontrol release 21,40", USER)
-        for node in NODES:
-            s.c.run("scontrol", "update", "NodeName=" + node, "State=DRAIN", "Reason=slurm").ok()
-            equal(s.words("squeue", "-h", "-w", node), [], "jobs on " + node)
-            slurm.do("scontrol update NodeName=%s State=RESUME" % node)
+        slurm.do("scontrol update NodeName=n[1-3] State=RESUME")
         slurm.expect("squeue -h -o %i:%r")
         first = re.search(r"Muster's next is (\d+)", s.move("--return").ok().out)[1]
         slurm.configure("MaxJobId=99999", "FirstJobId=" + first)
         last = int(slurm.do("sbatch --parsable job", USER))
         check(last > own, "Slurm continues with the ID %d", last)
         wait_for("end", last)
-        check_history(jobs, (late, own, last))
+        check_history(jobs, (own, last))
         export = slurm.do(s.c.run("muster", "import", "slurm", "--export-command").ok().out)
         s.c.run("muster", "import", "slurm", "--jobs", "-", stdin=export).ok()
         equal(s.words("sacct", "-nXPD", "-j", "1,12,13", "-o", "State"), ["COMPLETED"] * 3, "records after importing Slurm's history")

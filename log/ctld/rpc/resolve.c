@@ -15,6 +15,7 @@
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/workers.h"
+#include "proto/config/beside_slurm.h"
 #include "proto/value/array.h"
 #include "proto/value/depend.h"
 #include "proto/schema/pb.h"
@@ -315,6 +316,10 @@ static int resolve_item(struct resolver *r, const struct mu_depend *item, struct
 
 	if (in_state && !mu_job_state_ended(job->state))
 		return 0;
+	/* An imported record may be that of an earlier run, or of some tasks, so it is no answer either. */
+	if (!in_state && !here && !r->submitted->moved && mu_conf_is_slurm_job_id(sch_config(st), item->job))
+		return mu_fail(err, MU_EDEPENDENCY, "%s: %u is the ID of a job in Slurm, for which a job in Muster cannot wait",
+			       mu_strerror(MU_EDEPENDENCY), item->job);
 	if (r->submitted->n_resolved == MU_DEPENDS_MAX)
 		return too_many(err);
 	if (!in_state)
