@@ -39,6 +39,7 @@ class StandIn(slurm_beside.Recorded):
 def move_from(t, releases):
     s = Site(t, StandIn(), spare=False)
     files = []
+    s.move("--hand-over", "all").ok()
     for index, release in enumerate(releases):
         jobs = dict(enumerate(JOBS, 20 * index + 1))
         arrays = dict(enumerate(ARRAYS, 20 * index + 11))
@@ -94,10 +95,10 @@ def test_import_refuses_unknown_slurm(t):
         s.slurm.become(release, {1: {}}, **settings)
         for mode in modes:
             s.move(*mode).refused(words)
-    check_unchanged()
+    s.move("--hand-over", "all").ok()
     s.slurm.become("24.11", {1: {}}, lacks="Prefer")
     s.move().refused("squeue", "Invalid job format specification: Prefer")
-    equal(s.slurm.held(), [], "jobs that were held")
+    check_unchanged()
 
     s.slurm.become("22.05", {}, messages={"sacct -a": "error: Problem talking to the database"})
     s.move("--look", LOOK).refused("Problem talking")
@@ -142,14 +143,16 @@ def pilot(t, slurm):
     equal(s.words("sinfo", "-hR", "-o", "%N:%E"), ["n3:bad", "fan"], "the drains")
     s.c.run("srun", "-N2", "-A", "sub", "true", user=USER, cwd=WORK).ok()
 
+    slurm.do("scontrol update PartitionName=debug State=down")
     s.submit("sbatch -x n1 job; sbatch -a 1-2 job; sbatch -a 1-2 -o o%A_%a job; DO='echo $SLURM_CPUS_ON_NODE' sbatch job; "
              "DO='echo $SLURM_CPUS_ON_NODE' sbatch --exclusive job; DO='echo $CUDA_VISIBLE_DEVICES' sbatch --gres=gpu:2 job", 7)
-    reports(s.move().ok(), dict.fromkeys(range(2, 8), "moved ("))
+    reports(s.switch().ok(), dict.fromkeys(range(2, 8), "moved ("))
     wait_until("the moved jobs", 90, lambda: not s.words("squeue", "-h"))
     equal(s.words("sacct", "-nXP", "-j", 2, "-o", "NodeList"), ["n2"], "the node of the job that excludes n1")
     expected = {"slurm-3_1.out": "3_1", "slurm-3_2.out": "3_2", "o4_1": "4_1", "o4_2": "4_2", "slurm-5.out": "5 1", "slurm-6.out": "6 4",
                 "slurm-7.out": "7 0,1"}
     equal({name: " ".join((WORK / name).read_text().split()) for name in expected}, expected, "the output")
+    slurm.restart()
 
 
 @test(sizes="full", seconds=300, prolog=False)
