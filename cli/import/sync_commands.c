@@ -1,6 +1,7 @@
 /* See sync_commands.h. */
 #include "cli/import/sync_commands.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "cli/client/people.h"
@@ -175,16 +176,17 @@ static void add_record(struct runner *r)
 	(void)run(r);
 }
 
+/* With a cluster, sacctmgr removes only the associations of a user or account, or the share of a license. */
 static void remove_record(struct runner *r)
 {
-	if (r->record->is.kind == SYNC_USER && r->record->is_elsewhere) {
-		(void)modify(r, false, "AdminLevel", false);
-		begin(r, "delete", true);
-	} else {
-		bool is_own_license = r->record->is.kind == SYNC_LICENSE && r->side == SYNC_MUSTER;
+	enum sync_kind kind = r->record->is.kind;
+	bool goes_as_a_whole = kind == SYNC_LICENSE && r->side == SYNC_MUSTER;
 
-		begin(r, "delete", r->record->is.kind != SYNC_USER && !is_own_license);
-	}
+	if (kind == SYNC_USER || kind == SYNC_ACCOUNT)
+		goes_as_a_whole = !r->record->is_elsewhere;
+	if (kind == SYNC_USER && !goes_as_a_whole)
+		(void)modify(r, false, "AdminLevel", false);
+	begin(r, "delete", !goes_as_a_whole);
 	(void)run(r);
 }
 
@@ -194,6 +196,7 @@ void sync_run_commands(const struct move *m, enum sync_side side, struct sync_st
 	struct runner r = {.move = m, .side = side, .step = step, .arena = arena};
 
 	r.record = step->after ? step->after : step->before;
+	assert(r.record);
 	if (step->before)
 		r.before = step->before->settings;
 	if (step->after)

@@ -95,7 +95,9 @@ static void plan_removals(struct sync_plan *p, const struct sync_set *source, co
 		if (!is_shared(p, record->id))
 			continue;
 		p->shared += !record->is_implied;
-		if (!sync_find(source, record->id) && strcmp(record->id, "qos normal") != 0)
+		bool is_permanent = record->is.kind == SYNC_QOS && strcmp(record->is.name, "normal") == 0;
+
+		if (!sync_find(source, record->id) && !is_permanent)
 			copy_to(p, &p->gone, record);
 	}
 	for (const struct sync_record *record = target->first; record; record = record->next) {

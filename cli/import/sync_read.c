@@ -60,7 +60,7 @@ struct reader {
 	enum sync_side side;
 	struct mu_arena *arena;
 	struct sync_set *set;
-	struct mu_map active_users, users_elsewhere; /* by ID; the first have a record on this cluster */
+	struct mu_map active_users, elsewhere; /* by ID; the first have a record on this cluster */
 };
 
 /* One sacctmgr show. Its first columns name a record, and the others are settings. */
@@ -240,7 +240,7 @@ static int read_listing(struct reader *r, const struct listing *l, struct mu_err
 		names++;
 	if (run_listing(r, l, &rest, err))
 		return err->code;
-	while (*rest) {
+	while (rest && *rest) {
 		char *line = strsep(&rest, "\n");
 		bool is_row = split_row(line, names + l->count, cell);
 
@@ -304,7 +304,10 @@ static struct sync_name association_name(char **cell)
 static struct sync_record *new_association(struct reader *r, char **cell)
 {
 	if (!is_this_cluster(r, cell[CLUSTER])) {
-		mu_map_put_str(&r->users_elsewhere, user_id(r, cell[USER]), r);
+		struct sync_name account = {.kind = SYNC_ACCOUNT, .name = cell[ACCOUNT]};
+
+		mu_map_put_str(&r->elsewhere, user_id(r, cell[USER]), r);
+		mu_map_put_str(&r->elsewhere, sync_id(account, r->arena), r);
 		return NULL;
 	}
 	struct sync_record *record = add(r, association_name(cell));
@@ -350,10 +353,7 @@ static struct sync_record *new_user(struct reader *r, char **cell)
 
 	if (!mu_map_get_str(&r->active_users, id) && strcmp(admin_level, "None") == 0)
 		return NULL;
-	struct sync_record *user = add(r, (struct sync_name){.kind = SYNC_USER, .user = cell[0]});
-
-	user->is_elsewhere = mu_map_get_str(&r->users_elsewhere, id) != NULL;
-	return user;
+	return add(r, (struct sync_name){.kind = SYNC_USER, .user = cell[0]});
 }
 
 static struct sync_record *new_license(struct reader *r, char **cell)
@@ -463,6 +463,7 @@ static int read_accounts(struct reader *r, struct mu_err *err)
 	    read_records(r, SYNC_USER, users, err))
 		return err->code;
 	for (struct sync_record *record = r->set->first; record; record = record->next) {
+		record->is_elsewhere = mu_map_get_str(&r->elsewhere, record->id) != NULL;
 		if (record->is.kind == SYNC_COORDINATOR)
 			record->is_implied = is_implied(r, record);
 		if (record->is.kind == SYNC_USER) {
@@ -485,6 +486,6 @@ int sync_read(const struct move *m, enum sync_side side, struct mu_arena *arena,
 	int code = read_accounts(&r, err);
 
 	mu_map_clear(&r.active_users);
-	mu_map_clear(&r.users_elsewhere);
+	mu_map_clear(&r.elsewhere);
 	return code ? code : read_records(&r, SYNC_LICENSE, licenses, err);
 }

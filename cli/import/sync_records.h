@@ -38,7 +38,7 @@ struct sync_record {
 	const char *id; /* in lower case, as in "association of bob in lab" */
 	struct sync_settings settings;
 	bool is_implied;   /* a coordinator who is one because of a parent account, or of UsersAreCoords */
-	bool is_elsewhere; /* a user who also has associations on other clusters */
+	bool is_elsewhere; /* a user or account that also has associations on other clusters */
 	struct sync_record *next, *previous;
 };
 

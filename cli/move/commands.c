@@ -54,7 +54,10 @@ static void add_complaints(const struct move *m, const char *command, char *mess
 	for (const char *line; (line = strsep(&messages, "\n"));) {
 		if (mu_starts_with(line, prefix))
 			line += strlen(prefix);
-		if (*line && !strstr(notices, mu_arena_printf(&arena, "\n%s\n", line)))
+		bool is_empty =
+		    !*line || strcmp(line, "error: ") == 0; /* sacctmgr goes on in the next line */
+
+		if (!is_empty && !strstr(notices, mu_arena_printf(&arena, "\n%s\n", line)))
 			mu_buf_printf(ret_lines, "%s\n", line);
 	}
 }

@@ -1,4 +1,5 @@
 """Accounts follow their source, from Slurm to Muster and back, and data comes with the rules that protect it."""
+import json
 import os
 import pathlib
 import random
@@ -56,7 +57,10 @@ def check_rights_go(s):
                    "add coordinator account=lab names=bob", "add resource name=lic server=s count=9 type=license cluster=site allowed=50")
     s.slurm.do("for r in course gone; do scontrol create reservation=$r Users=root,%s StartTime=2090-01-01 Duration=60 Nodes=n2 "
                "Flags=overlap,magnetic; done" % USER)
-    s.move("--sync").ok()
+    (WORK / "dump").write_text("Cluster - site\nParent - root\nAccount - earlier\nParent - earlier\nUser - zed:AdminLevel=Admin\n")
+    s.words("muster", "import", "slurm", "--accounts", WORK / "dump")
+    equal([line for line in difference(s.move("--sync").ok()) if line.startswith("Remove")],
+          ["Remove account earlier", "Remove association of zed in earlier", "Remove user zed"], "what an import without marks has left")
     equal(s.show("user ada format=AdminLevel,DefaultWCKey") + s.show("assoc account=lab user= format=GrpTRES"),
           ["Administrator|k1", "cpu=90,mem=1.50G"], "the first copy")
     s.change_muster("add account own", "add user cy account=own,lab", "add coordinator account=lab names=cy",
@@ -155,6 +159,23 @@ def test_move_real_sync(t):
     record("sync")
 
 
+@test(sizes="ci full", prolog=False, build="plain")
+def test_sync_refuses_partial_answers(t):
+    s = Sides(t, slurm_beside.Recorded())
+    recorded = [json.loads(line) for line in (slurm_beside.DATA / "sync").read_text().splitlines()]
+    before = s.in_muster(SHOW)
+    for listing, damage, refusal in (("association", lambda text: "", "lack account root"),
+                                     ("association", lambda text: text[:-9], "is cut off"),
+                                     ("association", lambda text: re.sub(r"site\|lab\|\|.*\n", "", text), "lack the account above"),
+                                     ("user", lambda text: "", "lack user"), ("qos", lambda text: "", "lack qos normal")):
+        answers = [[call, code, damage(out) if call.startswith("sacctmgr show " + listing) else out, err]
+                   for call, code, out, err in recorded]
+        (slurm_beside.DIR / "bin/recorded").write_text("".join(json.dumps(answer) + "\n" for answer in answers))
+        (slurm_beside.DIR / "bin/calls").write_text("")
+        s.move("--sync").refused(refusal)
+    equal(s.in_muster(SHOW), before, "the records after the refusals")
+
+
 def random_change(rng, shown, cluster):
     """A command for sacctmgr, which may refuse it. It is about a record in SHOWN, or a new one."""
     def rows(kind):
@@ -206,6 +227,12 @@ def random_change(rng, shown, cluster):
     return rng.choices(list(choices), list(choices.values()))[0]
 
 
+def of_cluster(output):
+    """The lines of SHOW, without the accounts that Slurm keeps after it has removed their associations."""
+    placed = set(re.findall(r"^association ([^|]*)", output, re.M))
+    return sorted(line for line in output.splitlines() if not line.startswith("account ") or re.split("[ |]", line)[1] in placed)
+
+
 def random_changes(t, is_return):
     """SYNC_CHANGES and SYNC_SEED set the count and the seed."""
     count, seed = int(os.environ.get("SYNC_CHANGES", 200)), int(os.environ.get("SYNC_SEED", random.randrange(10 ** 6)))
@@ -215,18 +242,19 @@ def random_changes(t, is_return):
         s = Sides(t, slurm)
         source, target = (s.in_muster, slurm.do) if is_return else (slurm.do, s.in_muster)
         s.move("--sync").ok()
-        shown, done = sorted(source(SHOW).splitlines()), []
+        shown, done = of_cluster(source(SHOW)), []
         while len(done) < count:
             command = random_change(rng, shown, s.cluster if is_return else "site")
-            if re.match("modify account root set (parent=|QOS=$)", command):  # Slurm hangs on the first, and refuses the second.
+            # For root, Slurm hangs on a parent, refuses an empty list, and shows fewer of the coordinators that follow from others.
+            if re.match("modify account root set (parent=|QOS=$|Flags=Users)|add coordinator account=root", command):
                 continue
-            after = sorted(source("sacctmgr -i %s >/dev/null 2>&1 || exit 0; %s" % (command, SHOW)).splitlines())
+            after = of_cluster(source("sacctmgr -i %s >/dev/null 2>&1 || exit 0; %s" % (command, SHOW)))
             if not after or after == shown:
                 continue
             shown = after
             done.append(command)
             result = s.move("--return" if is_return else "--sync", "--max-removals=1000")
-            unequal = set(shown) ^ set(target(SHOW).splitlines())
+            unequal = set(shown) ^ set(of_cluster(target(SHOW)))
             check(not unequal and not result.code, "with SYNC_SEED=%d, after\n%s\n%s%sthe source has %s, and the copy %s", seed,
                   "\n".join(done), result.out, result.err, sorted(unequal & set(shown)), sorted(unequal - set(shown)))
 

@@ -243,6 +243,20 @@ static size_t removal(struct story *s, char **word, char *name, Mu__AccountsChan
 	return 1;
 }
 
+bool act_mark(struct story *s, char **word)
+{
+	Mu__AccountsChange *one = change(s, MU__ACCOUNTS_CHANGE__KIND_SYNC_MARK);
+	Mu__SyncMark *mark = one->sync_mark = mu_arena_alloc(&s->arena, sizeof(*mark));
+
+	mu__sync_mark__init(mark);
+	mark->name = word[0];
+	mark->setting = word + 1;
+	while (mark->name && mark->setting[mark->n_setting])
+		mark->n_setting++;
+	SET(mark, remove, story_value(word, "remove") != NULL);
+	return send(s, word, &one, 1);
+}
+
 bool act_remove(struct story *s, char **word)
 {
 	return send_for_each(s, word, word[1], removal);

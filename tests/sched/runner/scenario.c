@@ -951,6 +951,7 @@ static const struct {
     {"qos", act_qos, false},
     {"resv", act_resv, false},
     {"remove", act_remove, false},
+    {"mark", act_mark, false},
     {"expect", act_expect, false},
     {"budget", act_budget, false},
     {"suspend", act_suspend, false},

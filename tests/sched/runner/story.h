@@ -54,6 +54,7 @@ bool story_ask_with_reload(struct story *s, Mu__Event *e);
 bool act_account(struct story *s, char **word);
 bool act_user(struct story *s, char **word);
 bool act_qos(struct story *s, char **word);
+bool act_mark(struct story *s, char **word);
 bool act_remove(struct story *s, char **word);
 /* dynamic_words.c */
 bool act_dynamic(struct story *s, char **word);
