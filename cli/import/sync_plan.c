@@ -163,6 +163,20 @@ struct sync_steps sync_plan_difference(const struct sync_plan *p, const struct s
 	return steps;
 }
 
+/* Whether STEP moves an account below one that TARGET still has below it. Slurm can hang on that. */
+static bool makes_loop(const struct sync_plan *p, const struct sync_set *target, struct sync_step step)
+{
+	struct mu_map above = {0};
+
+	if (!step.before || !step.after || step.after->is.kind != SYNC_ACCOUNT)
+		return false;
+	add_holders(p, target, step.after, &above);
+	bool is_loop = mu_map_get_str(&above, step.after->id);
+
+	mu_map_clear(&above);
+	return is_loop;
+}
+
 struct sync_steps sync_plan_next_steps(const struct sync_plan *p, const struct sync_set *target)
 {
 	struct sync_steps all = sync_plan_difference(p, target), next = {all.step, 0};
@@ -178,6 +192,9 @@ struct sync_steps sync_plan_next_steps(const struct sync_plan *p, const struct s
 		/* A new QOS may preempt one that comes later. */
 		if (!step.before && step.after->is.kind == SYNC_QOS)
 			step.after = changed(p, step.after, "Preempt", "");
+		if (makes_loop(p, target, step))
+			step.after =
+			    changed(p, step.after, "Parent", sync_get(step.before->settings, "Parent"));
 		if (step.after || !mu_map_get_str(&in_use, step.before->id))
 			add_step(&next, step.before, step.after);
 	}

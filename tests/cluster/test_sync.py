@@ -202,6 +202,11 @@ def random_change(rng, shown, cluster):
     member = rng.choice([row for row in rows("association") if row[1] not in ("", "root")] or [["a0", "u0", ""]])
     user, place = member[1], "where name=%s account=%s partition=%s" % (member[1], member[0], member[2])
     number = rng.randrange(8)
+    parents, above = {row[0]: row[3] for row in rows("association") if not row[1]}, other
+    while above not in ("", account):
+        above = parents[above]
+    if above:  # Slurm can hang when an account moves below itself.
+        other = "root"
     qos_setting = either(limit("MaxJobsPerUser={count}", "MaxSubmitJobsPerAccount={count}", "MaxTRESPerUser={tres}",
                                "MinTRESPerJob={tres}"),
                          "Flags%s=%s" % (either("", "+", "-"), either("DenyOnLimit", "NoDecay")), "GraceTime=%d" % either(-1, 70),
