@@ -233,9 +233,10 @@ def random_change(rng, shown, cluster):
 
 
 def of_cluster(output):
-    """The lines of SHOW, without the accounts that Slurm keeps after it has removed their associations."""
+    """The lines of SHOW, without the accounts and the users without rights that stay after their last association."""
     placed = set(re.findall(r"^association ([^|]*)", output, re.M))
-    return sorted(line for line in output.splitlines() if not line.startswith("account ") or re.split("[ |]", line)[1] in placed)
+    lines = [line for line in output.splitlines() if not re.fullmatch(r"user \w+\|None\|\|", line)]
+    return sorted(line for line in lines if not line.startswith("account ") or re.split("[ |]", line)[1] in placed)
 
 
 def random_changes(t, is_return):
