@@ -74,6 +74,8 @@ def make_debs(arch: str) -> None:
     shutil.copytree(DEPLOY, source / "deploy")
     shutil.move(source / "deploy/debian", debian)
     shutil.copy("changelog", debian)
+    (source / "proto/schema").mkdir(parents=True)
+    shutil.copy(DEPLOY.parent / "proto/schema/version.h", source / "proto/schema")
     shutil.copytree(PREFIX, debian / "portable/usr", symlinks=True)
     shutil.move(debian / "portable/usr/share/doc/muster", source / "documents")
     for rules in STAGE.glob("etc/logrotate.d/*"):
