@@ -41,6 +41,15 @@ def test_compat_generated(t):
     t.say("%s", ran.stdout.splitlines()[-1])
 
 
+@test(sizes="ci full", build="plain", seconds=1200, prolog=False)
+def test_compat_sequences(t):
+    sample = [] if os.environ["MUSTER_TEST_SIZE"] == "full" else ["--sample", os.environ["MUSTER_TEST_SEED"]]
+    ran = subprocess.run([COMPAT / "sequences/run", *sample], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                         text=True)
+    check(ran.returncode == 0, "%s", ran.stdout[-20000:])
+    t.say("%s", ran.stdout.splitlines()[-1])
+
+
 @test(sizes="ci full", build="plain", seconds=1200, prolog=False, own_cpus=2)
 def test_compat_signal_table(t):
     """The sample leaves out the cases that wait for a minute, or must act twice within a second."""

@@ -15,6 +15,8 @@ AT_THE_DOOR = re.compile(r"Submit")
 AT_THE_END = {"None", "NonZeroExitCode", "RaisedSignal", "TimeLimit", "OutOfMemory", "SystemFailure", "DeadLine", "NodeDown", "Prolog"}
 # Resources that no version counts beside the named ones: there is nothing to put a limit on, unless it is a license.
 NOT_COUNTED = re.compile(r"Unknown")
+# Only earlier feature versions give these; see sched/policy/limit_reason.c.
+REPLACED = re.compile(r"QOSMax\w+RunMinutesPer(User|Account)")
 
 
 def main():
@@ -42,12 +44,13 @@ def main():
             owner = "Q" if first.startswith("QOS") else "A"
             if owner in tres.group(2):
                 given |= {by_number[number[first] + k] for k in range(KINDS)}
+    given = {name for name in given if not REPLACED.fullmatch(name)} | {name for name in word if "RunMinsPer" in name}
     stories = "".join(open(path).read() for path in glob.glob(os.path.join(top, "tests/sched/scenarios/*.scn")))
     provoked = set(re.findall(r"reason=(\w+)", re.sub(r"(?m)^\s*#.*", "", stories)))
     said = set(re.findall(r"MU_WHY\((\w+),", open(os.path.join(top, "proto/value/why.def")).read()))
     bad = 0
     for name in sorted(given, key=number.get):
-        limit = name.startswith(("Assoc", "QOS"))
+        limit = name.startswith(("Assoc", "QOS")) or name.endswith(("PerUser", "PerAccount"))
         if not limit and name not in said:
             print("%s has no row in proto/value/why.def" % name)
             bad += 1
