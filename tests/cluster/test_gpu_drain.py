@@ -1,9 +1,11 @@
 """The drain of one GPU. tests/sched/scenarios/gpu_drain*.scn test what the scheduler makes of it."""
 import json
 import os
+import pathlib
 import re
 
 import rest
+import test_gpus
 import wire
 from harness import USER, check, equal, local, test, wait_until
 from test_monitoring import expect
@@ -72,6 +74,21 @@ def test_gpu_drain(t):
     cancel(c, job)
     update(c, "NodeName=n1 GPUs=2 State=RESUME").ok()
     equal((c.wait_ended(wide)[wide][0], drains(c)), ("COMPLETED", [(0, "ECC")]), "the wide job and the drains after the resume")
+
+
+@test(sizes="ci full")
+def test_gpu_drain_follows_card(t):
+    """The card before the drained one is removed."""
+    c = test_gpus.cluster(t, nvml=3, nodes=1, cpus=4, settings=test_gpus.WITH_UUIDS)
+    update(c, "NodeName=n1 GPUs=1 State=DRAIN Reason=ECC").ok()
+    c.stop("n1")
+    test_gpus.cards(c, "n1", lambda text: re.sub(r"card uuid=GPU-00000000 .*\n| links=\S+", "", text))
+    conf = pathlib.Path(c.dir, "muster.conf")
+    conf.write_text(conf.read_text().replace("gpu:h100:3", "gpu:h100:2"))
+    c.run("scontrol", "reconfigure").ok()
+    c.start("n1")
+    wait_until("the drain at its new index", 60, lambda: drains(c) == [(0, "ECC")])
+    equal(c.run("srun", "--gpus=1", "printenv", "NVIDIA_VISIBLE_DEVICES").ok().out, "GPU-00000002\n", "the card of a job")
 
 
 @test()
