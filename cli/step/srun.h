@@ -22,6 +22,7 @@ struct srun_conn {
 	struct mu_buf to_send;
 	size_t sent;
 	struct stream_credit in, out; /* in: what we may send; out: what may come */
+	int64_t granted_msec, ended_msec; /* when its tasks began and ended; 0: unknown */
 	bool over, lost;
 	bool node_failed; /* the controllers have given up its node */
 	bool start_failed, tasks_started; /* as in StepEnded */

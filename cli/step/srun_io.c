@@ -274,6 +274,8 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 	/* The signal of a grace time aborts nothing, but sattach cannot tell it from the preemption itself. */
 	if (is_abort(m->cause) && (m->cause != END_PREEMPT || io->srun->joins))
 		say_aborted(io);
+	if (m->has_span_usec && c->granted_msec)
+		c->ended_msec = c->granted_msec + m->span_usec / 1000;
 	c->start_failed = m->start_failed;
 	c->tasks_started = m->tasks_started;
 	io->step_code = m->exit_code > io->step_code ? m->exit_code : io->step_code;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/client/agent_wait.h"
+#include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/step/srun.h"
 #include "proto/schema/pb.h"
@@ -255,6 +256,7 @@ int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, M
 	one.whole = &here;
 	struct srun_conn conn = {.fd = -1, .of = s, .node = part->node};
 	int rc = ask_node(s, &one, &conn, err);
+	conn.granted_msec = cli_mono_msec();
 	if (rc)
 		into->failed_node = part->node;
 	else

@@ -1,6 +1,8 @@
 /* cli/step/srun_result.c: see srun_result.h. */
 #include "cli/step/srun_result.h"
 
+#include <sys/param.h>
+
 #include "cli/client/ask.h"
 #include "proto/schema/pb.h"
 #include "proto/value/usage.h"
@@ -30,9 +32,22 @@ static void await_record(struct srun *s, const Mu__StepEnded *result, int stop_f
 	(void)cli_session_await(s->cli, s->manager, &report, stop_fd);
 }
 
+/* That can be long ago, if the output had to wait for its reader. */
+static int64_t last_task_end_msec(const struct srun *s)
+{
+	int64_t now_msec = cli_mono_msec(), end_msec = 0;
+
+	for (size_t i = 0; i < s->conns; i++) {
+		if (!s->conn[i].ended_msec)
+			return now_msec;
+		end_msec = MAX(end_msec, s->conn[i].ended_msec);
+	}
+	return end_msec ? MIN(end_msec, now_msec) : now_msec;
+}
+
 void srun_result_send(struct srun *s, Mu__StepEnded result, int stop_fd)
 {
-	int64_t end_msec = cli_mono_msec();
+	int64_t end_msec = last_task_end_msec(s);
 
 	result.has_node_shut_down = result.node_shut_down = s->node_shut_down;
 	for (size_t k = 0; k <= s->parts; k++) {

@@ -109,6 +109,10 @@ void absent_holder_note_result(struct agent_attempt *t)
 			continue;
 		record->has_srun_code = true;
 		record->srun_code = release_code(s->end);
+		if (runs && s->end->span_usec) { /* srun would have released the allocation then. */
+			record->has_end_boot_usec = true;
+			record->end_boot_usec = s->order->start_boot_usec + s->end->span_usec;
+		}
 		agent_attempt_save(t, false);
 		return;
 	}

@@ -38,6 +38,7 @@
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/launch/job_groups.h"
 #include "exec/agent/launch/plugin_host.h"
+#include "exec/agent/launch/part_report.h"
 #include "exec/agent/launch/phase_report.h"
 #include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/launch/run_progress.h"
@@ -570,7 +571,7 @@ static void ask_report(struct agent *a)
 	Mu__ReportAsk report = MU__REPORT_ASK__INIT;
 	int64_t now = exe_boot_usec();
 	report.ended = mu_arena_alloc(&arena, AGENT_REPORT_BATCH * sizeof *report.ended);
-	report.steps = mu_arena_alloc(&arena, (5 * a->attempt_count + 1) * sizeof *report.steps);
+	report.steps = mu_arena_alloc(&arena, (6 * a->attempt_count + 1) * sizeof *report.steps);
 	size_t used_bytes = 0;
 	put_ended(a, &report, &used_bytes, &arena);
 	if (now - a->steps_told_usec >= AGENT_STEP_REPORT_USEC)
@@ -586,6 +587,7 @@ static void ask_report(struct agent *a)
 	run_progress_report(a, &report, &arena);
 	run_gpus_report(a, &report, &arena);
 	phase_report_add(a, &report, &arena);
+	part_report_add(a, &report, &arena);
 	agent_errands_report(a, &report, &arena);
 	run_report_limits(a, &report, &arena);
 	if (report.n_ended == 0 && report.n_steps == 0 && report.n_errand == 0 && report.n_time_limit == 0 &&
@@ -672,6 +674,7 @@ static void take_report_answer(struct agent *a)
 		run_gpus_reported(t, done);
 		run_progress_reported(t, done);
 		phase_report_answered(t, done);
+		part_report_answered(t, done);
 		run_table_prune_steps(t);
 		if (t->report_sent && done && t->ended_rows_sent) {
 			t->record->ended->step += t->ended_rows_sent;

@@ -36,6 +36,7 @@
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/launch/site_files.h"
+#include "exec/agent/spool_wait.h"
 #include "exec/agent/step_lead.h"
 #include "exec/agent/step_ports.h"
 #include "exec/agent/runtime/attempt_record.h"
@@ -742,7 +743,7 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 	} else if (t && ask->number_only) {
 		note_unreachable(t, ask);
 		answer_number(c, t);
-	} else if (t && user_known(a, t, c, ask)) {
+	} else if (t && user_known(a, t, c, ask) && !spool_wait_defers_step(a, t, c, ask)) {
 		struct agent_placing p = new_placing(a, t, ask, &arena);
 		int code = place(a, &p, &err);
 		if (code == 0 && !ask->part)

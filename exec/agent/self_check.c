@@ -71,15 +71,20 @@ static struct check {
 
 enum { CHECKS = sizeof checks / sizeof *checks };
 
-static void note_failed_runs(struct agent *a, int64_t now)
+void self_check_soon(enum mu_failure failure)
+{
+	for (struct check *c = checks; c < checks + CHECKS; c++)
+		if (c->failure == failure && !c->due_usec)
+			c->due_usec = exe_boot_usec();
+}
+
+static void note_failed_runs(struct agent *a)
 {
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (t->record->failure == t->checked_failure)
 			continue;
 		t->checked_failure = t->record->failure;
-		for (struct check *c = checks; c < checks + CHECKS; c++)
-			if (c->failure == t->record->failure && !c->due_usec)
-				c->due_usec = now;
+		self_check_soon(t->record->failure);
 	}
 }
 
@@ -109,10 +114,11 @@ static bool run_check(const struct agent *a, struct check *c)
 
 bool self_check_turn(struct agent *a)
 {
-	int64_t now = exe_boot_usec();
 	bool has_changed = false;
 
-	note_failed_runs(a, now);
+	note_failed_runs(a);
+	int64_t now = exe_boot_usec();
+
 	for (struct check *c = checks; c < checks + CHECKS; c++)
 		if (c->due_usec && c->due_usec <= now && run_check(a, c))
 			has_changed = true;

@@ -11,6 +11,9 @@
 /* Runs the checks that are due. True if the fault has changed, so that the node must register. */
 bool self_check_turn(struct agent *a);
 
+/* Makes the checks for that kind of failure due. */
+void self_check_soon(enum mu_failure failure);
+
 /* By exe_boot_usec; INT64_MAX: nothing is to be checked. */
 int64_t self_check_due(void);
 

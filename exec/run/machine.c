@@ -231,6 +231,20 @@ static bool ended_before_reboot(const struct decision *d)
 	return end->exit_code != 128 + SIGTERM && end->exit_code != 128 + SIGKILL;
 }
 
+/* A run without a script has no step daemon that measures its end. Its report may have to wait for a controller. */
+static void store_end_time(struct decision *d)
+{
+	const struct run_facts *facts = d->facts;
+	int64_t end_usec = d->now_usec;
+
+	if (facts->script != RUN_SCRIPT_ABSENT || facts->has_rebooted || d->record->has_end_boot_usec)
+		return;
+	if (facts->holder.state == RUN_HOLDER_LOST && d->order->phase != MU__PHASE__PHASE_END)
+		end_usec = facts->holder.since_usec;
+	d->record->has_end_boot_usec = true;
+	d->record->end_boot_usec = end_usec;
+}
+
 static void decide_cause(struct decision *d)
 {
 	if (!d->record->ending) {
@@ -239,6 +253,7 @@ static void decide_cause(struct decision *d)
 		if (!cause.is_set)
 			return;
 		store_cause(d, cause);
+		store_end_time(d);
 		if (d->record->phase != RUN_PHASE(PROLOG))
 			enter(d, RUN_PHASE(STOPPING));
 	}
@@ -268,8 +283,10 @@ static void note_failed_prolog(struct decision *d)
 	record->drain = "Prolog error";
 	record->has_failure = true;
 	record->failure = MU_FAILURE_PROLOG;
-	if (!record->ending)
-		store_cause(d, at_once(END_LAUNCH_FAILED));
+	if (record->ending)
+		return;
+	store_cause(d, at_once(END_LAUNCH_FAILED));
+	store_end_time(d);
 }
 
 static void in_prolog(struct decision *d)

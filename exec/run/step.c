@@ -81,6 +81,14 @@ static void in_stopping(struct step_plan *plan, const struct step_facts *facts, 
 		enter(plan, STEP_PHASE(KILLING));
 }
 
+/* The step ends here, however long a reader takes for its last output. */
+static void begin_draining(struct step_plan *plan, int64_t now_usec)
+{
+	enter(plan, STEP_PHASE(DRAINING));
+	plan->record.has_empty_boot_usec = true;
+	plan->record.empty_boot_usec = now_usec;
+}
+
 void step_next(const Mu__StepRecord *record, const struct step_facts *facts, int64_t now_usec,
 	       struct step_plan *ret)
 {
@@ -96,7 +104,7 @@ void step_next(const Mu__StepRecord *record, const struct step_facts *facts, int
 		break;
 	case STEP_PHASE(KILLING):
 		if (facts->is_empty)
-			enter(ret, STEP_PHASE(DRAINING));
+			begin_draining(ret, now_usec);
 		else
 			ret->action = STEP_DO_KILL;
 		break;

@@ -212,8 +212,9 @@ static void finish(struct shep_step *s)
 	shep_blame_describe(s, &end);
 	end.detail = s->detail[0] ? s->detail : NULL;
 	end.start_usec = s->start_usec;
-	end.end_usec = exe_wall_usec();
-	end.span_usec = exe_boot_usec() - s->start_boot_usec;
+	end.end_usec = exe_wall_usec() - (exe_boot_usec() - s->record.empty_boot_usec);
+	end.span_usec = s->record.empty_boot_usec - s->start_boot_usec;
+	end.has_srun_lost = end.srun_lost = s->order->is_part && s->has_lost_srun;
 	end.usage = &usage;
 	end.first_failure = s->first_failure;
 	end.by_uid = s->record.by_uid;
@@ -239,7 +240,8 @@ static void finish(struct shep_step *s)
 		m.exit_signal = end.exit_signal;
 		m.detail = end.detail;
 		m.usage = &usage;
-		m.has_cause = 1;
+		m.has_cause = m.has_span_usec = 1;
+		m.span_usec = end.span_usec;
 		m.cause = end.cause;
 		m.first_failure = end.cause == END_OOM ? end.first_failure : NULL;
 		m.has_start_failed = m.start_failed = end.failure == MU_FAILURE_STEP_START;
@@ -292,6 +294,8 @@ static int timeout_msec(struct shep_step *s)
 		due = shep_watch_due(s);
 	if (shep_oom_due(s) < due)
 		due = shep_oom_due(s);
+	if (shep_slow_reader_due(s) < due)
+		due = shep_slow_reader_due(s);
 	if (shep_usage_due(s) < due)
 		due = shep_usage_due(s);
 	for (size_t i = 0; i < s->task_count; i++)
@@ -329,6 +333,7 @@ static void act_on_time(struct shep_step *s)
 	shep_usage_timer(s, now);
 	shep_oom_timer(s, now);
 	shep_control_timer(s, now);
+	shep_slow_reader_timer(s, now);
 	bool waits = s->clear_pid && now < s->clear_boot_usec;
 	if (shep_advance(s) == STEP_DO_KILL && !waits) {
 		s->clear_rounds++;

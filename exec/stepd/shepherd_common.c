@@ -20,6 +20,8 @@
 #include "proto/base/map.h"
 #include "proto/value/states.h"
 
+enum { SLOW_READER_USEC = 1000000 };
+
 void shep_say(struct shep_step *s, const char *format, ...)
 {
 	char line[1024];
@@ -182,6 +184,8 @@ static bool must_store_record(const struct shep_step *s)
 {
 	siginfo_t info;
 
+	if (s->has_slow_reader)
+		return s->record.phase == STEP_PHASE(DRAINING);
 	if (s->record.cause != END_NONE)
 		return s->record.phase <= STEP_PHASE(KILLING);
 	return s->order->step == MU_STEP_BATCH && s->record.phase == STEP_PHASE(KILLING) &&
@@ -198,6 +202,21 @@ static void store_record(struct shep_step *s)
 		unlinkat(s->dir, name, 0);
 	else if (must_store_record(s) && exe_spool_write_pb(s->dir, name, &s->record.base, false, NULL) == 0)
 		s->has_stored_record = true;
+}
+
+int64_t shep_slow_reader_due(const struct shep_step *s)
+{
+	if (s->record.phase != STEP_PHASE(DRAINING) || s->has_slow_reader)
+		return INT64_MAX;
+	return s->record.empty_boot_usec + SLOW_READER_USEC;
+}
+
+void shep_slow_reader_timer(struct shep_step *s, int64_t now_boot_usec)
+{
+	if (now_boot_usec < shep_slow_reader_due(s))
+		return;
+	s->has_slow_reader = true;
+	store_record(s);
 }
 
 enum step_action shep_advance(struct shep_step *s)

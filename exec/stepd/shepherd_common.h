@@ -34,4 +34,8 @@ void shep_buffer_drop(struct mu_buf *buffer, size_t bytes);
 bool shep_peer_flush(struct shep_peer *p);
 void shep_peer_close(struct shep_peer *p);
 
+/* A step whose last output has to wait stores when it ended, because the agent may kill its daemon. */
+int64_t shep_slow_reader_due(const struct shep_step *s);
+void shep_slow_reader_timer(struct shep_step *s, int64_t now_boot_usec);
+
 #endif

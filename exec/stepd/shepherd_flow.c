@@ -344,6 +344,7 @@ static bool take_frame(struct shep_step *s, const struct stream_frame *f)
 static void srun_gone(struct shep_step *s, bool altered)
 {
 	shep_peer_close(&s->srun);
+	s->has_lost_srun = s->record.phase < STEP_PHASE(KILLING);
 	if (s->order->outlives_srun) {
 		shep_flow_input(s, &(struct stream_frame){.kind = STREAM_STDIN, .channel = STREAM_ALL});
 	} else if (s->record.phase < STEP_PHASE(KILLING)) {

@@ -166,12 +166,13 @@ struct shep_step {
 	struct shep_watch watch[SHEP_WATCHERS];
 	struct mu_buf recent; /* the last output, for a sattach that comes later: shepherd_watch.c */
 	bool srun_there;
+	bool has_lost_srun; /* before its tasks had ended */
 	struct stream_credit out_credit, in_credit;
 	uint64_t in_received,
 	    in_consumed;       /* stdin bytes got from srun, and those that the slowest task took */
 	struct shep_flow *cut; /* its line went out in part: nothing else may go before the rest */
 	Mu__StepRecord record;
-	bool has_stored_record;
+	bool has_stored_record, has_slow_reader;
 	struct step_facts facts;
 	int64_t wake_usec; /* of the last plan */
 	int stop_signal;   /* with which srun has cancelled the step; 0: it has not */

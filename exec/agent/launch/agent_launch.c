@@ -626,8 +626,9 @@ static bool is_status_of(const Mu__StepEnd *end, const Mu__StepOrder *order)
 	return end->has_exit_code && (!end->has_job || (end->job == order->job && end->attempt == order->attempt));
 }
 
-/* A step that was being ended when its daemon died keeps that cause, and is no loss to its job. */
-static void restore_cause(struct agent_step *s, int dir, const char *word, Mu__StepEnd *end)
+/* A step that was being ended when its daemon died keeps that cause, and is no loss to its job. One that only had output
+ * left keeps its end time. */
+static void restore_record(struct agent_step *s, int dir, const char *word, Mu__StepEnd *end)
 {
 	const char *name = mu_arena_printf(&s->arena, "step_%s.state", word);
 	ProtobufCMessage *message = NULL;
@@ -636,7 +637,11 @@ static void restore_cause(struct agent_step *s, int dir, const char *word, Mu__S
 		return;
 	const Mu__StepRecord *record = (Mu__StepRecord *)message;
 
-	if (!exe_cause_is_everywhere(record->cause))
+	if (record->has_empty_boot_usec) {
+		end->span_usec = record->empty_boot_usec - s->order->start_boot_usec;
+		end->end_usec = end->start_usec + end->span_usec;
+	}
+	if (s->order->step == MU_STEP_BATCH || !exe_cause_is_everywhere(record->cause))
 		return;
 	end->cause = record->cause;
 	end->by_uid = record->by_uid;
@@ -671,6 +676,7 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 		lost->failure = MU_FAILURE_STEP_DAEMON_KILLED;
 		lost->exit_signal = 9;
 		lost->start_usec = s->order->start_usec;
+		lost->has_end_usec = true;
 		lost->end_usec = exe_wall_usec();
 		lost->span_usec = t->facts.has_rebooted ? 0 : agent_step_age_usec(s->order);
 		lost->detail = mu_arena_printf(&s->arena, "muster-shepherd for step %s was killed", word);
@@ -681,8 +687,7 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 			lost->exit_signal = 0;
 			lost->detail = "muster-shepherd exited at start-up";
 		}
-		if (s->order->step != MU_STEP_BATCH)
-			restore_cause(s, dir, word, lost);
+		restore_record(s, dir, word, lost);
 		s->end = lost;
 		diag_error("job %u step %s: muster-shepherd exited without reporting a status", t->order->job,
 			   word);

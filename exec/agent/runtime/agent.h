@@ -139,6 +139,8 @@ struct agent_attempt {
 	int64_t blob_since_usec;
 	int64_t limit_sent_usec; /* the last facts.limit_report_usec that has gone into a report */
 	int64_t gpu_check_boot_usec; /* when to check that --gpu-idle can work; 0: not set yet */
+	int64_t spool_full_since_usec, spool_refused_usec; /* see spool_wait.h */
+	size_t parts_unreported, parts_sent; /* counted from the end of record->part; see launch/part_report.h */
 	struct phase_report *phase_report; /* launch/phase_report.c */
 	struct run_progress *progress; /* see run_progress.h; in ARENA, or NULL */
 	struct idle_watch *idle_watch; /* see idle_watch.h; likewise */

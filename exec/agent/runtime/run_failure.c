@@ -97,7 +97,10 @@ void run_failure_part_ended(struct agent_attempt *t, uint32_t step, const Mu__St
 	row->step = step;
 	row->exit_code = end->exit_code;
 	row->exit_signal = end->exit_signal;
+	row->has_srun_lost = row->srun_lost = end->srun_lost;
 	record->part[record->n_part++] = row;
+	if (end->srun_lost || t->parts_unreported)
+		t->parts_unreported++;
 }
 
 void run_failure_pace(struct agent_attempt *t)
@@ -151,6 +154,10 @@ void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batc
 		report->has_launch_usec = 1;
 		report->launch_usec = batch->start_usec - t->record->begin_usec;
 		report->launch_usec += run_order_age_usec(t->record);
+	} else if (t->record->has_end_boot_usec) {
+		report->has_launch_usec = 1;
+		report->launch_usec = run_order_age_usec(t->record);
+		report->span_usec = t->record->end_boot_usec - t->record->begin_mono_usec;
 	}
 	/* Without an exit status, the controllers would take this node for the cause of the job's failure. */
 	if (report->cause == END_LAUNCH_FAILED && (blame == MU_BLAME_JOB || blame == MU_BLAME_JOB_OR_NODE) &&
