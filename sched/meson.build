@@ -49,6 +49,7 @@ sched_src = files(
     'node/power_settings.c', 'node/reason.c', 'node/reboot.c', 'node/transition.c',
     'policy/account_change.c', 'policy/account_rows.c', 'policy/catalog.c', 'policy/config_history.c', 'policy/dynamic_nodes.c', 'policy/enroll.c', 
     'policy/factor.c', 'policy/input_check.c', 'policy/jobcomp.c', 'policy/limit.c', 'policy/priority.c',
+    'explain/budgets.c', 'policy/job_account.c', 'policy/own_limits.c',
     'policy/account_apply.c', 'policy/account_rights.c', 'state/account_tree.c', 'state/mentions.c',
     'policy/responsive.c', 'state/run_history.c', 'policy/quota_withheld.c',
     'record/answer_table.c', 'record/intern.c', 'record/merge.c', 'record/numbered.c', 'record/state.c',

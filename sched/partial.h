@@ -2,7 +2,8 @@
  *
  * Load the cluster's row, the configuration, the QOS, the FairShareRow and some associations with all that lie above
  * them, and call sch_load_done. For priorities, also load the partitions, nodes and resources. Then add jobs with the
- * functions here. Such a state serves sch_explain_shares, sch_explain_priority and sched/quota_report.h, and nothing else. */
+ * functions here. Such a state serves sch_explain_shares, sch_explain_priority, sched/budgets.h and
+ * sched/quota_report.h, and nothing else. */
 #ifndef SCHED_PARTIAL_H
 #define SCHED_PARTIAL_H
 
@@ -11,7 +12,7 @@
 /* Before sch_load_done, in place of the nodes: some node has a generic resource of this name. */
 void sch_partial_know_gres(struct sch_state *st, const char *name);
 
-/* Counts what the running job ROW uses at association ASSOC and above. The state needs none of its nodes. */
+/* Counts what the running job ROW uses in its QOS, and at association ASSOC and above. The state needs none of its nodes. */
 void sch_partial_count_usage(struct sch_state *st, uint32_t assoc, const Mu__JobRow *row);
 
 /* Adds the packed row of job ID, unless the state has it. 0, MU_EPROTO or MU_ECORRUPT. */

@@ -87,6 +87,38 @@ bool mu_limits_raise(const Mu__Limits *change, const Mu__Limits *old)
 	return any_exceeds(change, old, is_upper_limit);
 }
 
+static bool any_cleared(Mu__TresCount *const *change, size_t count, Mu__TresCount *const *old, size_t old_count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (change[i]->count < 0 && find(old, old_count, change[i]->name))
+			return true;
+	return false;
+}
+
+bool mu_limits_remove(const Mu__Limits *change, const Mu__Limits *old)
+{
+#define MU_LIMIT_PLAIN(id, field, owners, names, ...)                       \
+	if (is_upper_limit(names) && old->has_##field && change->field < 0) \
+		return true;
+#define MU_LIMIT_TRES(id, field, owners, names, ...)                                                            \
+	if (is_upper_limit(names) && any_cleared(change->field, change->n_##field, old->field, old->n_##field)) \
+		return true;
+#include "proto/value/limits.def"
+	return false;
+}
+
+bool mu_limits_restrict(const Mu__Limits *limits)
+{
+#define MU_LIMIT_PLAIN(id, field, owners, names, ...)     \
+	if (is_upper_limit(names) && limits->has_##field) \
+		return true;
+#define MU_LIMIT_TRES(id, field, owners, names, ...)    \
+	if (is_upper_limit(names) && limits->n_##field) \
+		return true;
+#include "proto/value/limits.def"
+	return false;
+}
+
 char **mu_qos_list_apply(char *const *base, size_t base_count, char *const *delta, size_t delta_count,
 			 struct mu_arena *arena, size_t *ret_count)
 {

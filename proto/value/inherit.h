@@ -14,6 +14,10 @@ Mu__Limits *mu_limits_inherit(const Mu__Limits *own, const Mu__Limits *above, st
 bool mu_limits_exceed(const Mu__Limits *own, const Mu__Limits *above);
 /* Whether CHANGE gives a higher value to a Max or Grp limit that OLD has. */
 bool mu_limits_raise(const Mu__Limits *change, const Mu__Limits *old);
+/* Whether CHANGE clears such a limit. */
+bool mu_limits_remove(const Mu__Limits *change, const Mu__Limits *old);
+/* Whether LIMITS have a Max or Grp limit. */
+bool mu_limits_restrict(const Mu__Limits *limits);
 /* The QOS list BASE after the additions ("+name") and removals ("-name") of DELTA. In the arena; names are borrowed. */
 char **mu_qos_list_apply(char *const *base, size_t base_count, char *const *delta, size_t delta_count,
 			 struct mu_arena *arena, size_t *ret_count);

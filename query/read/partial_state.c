@@ -107,8 +107,8 @@ static int count_usage(void *arg, struct mu_view key, struct mu_view row, struct
 	return 0;
 }
 
-int partial_state_for_shares(struct source *source, struct assoc_subset *subset, struct sch_state *st,
-			     struct mu_err *err)
+int partial_state_for_shares(struct source *source, struct assoc_subset *subset, bool with_budgets,
+			     struct sch_state *st, struct mu_err *err)
 {
 	static const uint8_t before[] = {SCH_ROW_CLUSTER, SCH_ROW_CONFIG},
 			     after[] = {SCH_ROW_QOS, SCH_ROW_FAIR_SHARE};
@@ -116,7 +116,8 @@ int partial_state_for_shares(struct source *source, struct assoc_subset *subset,
 					  PB_JobRow_account,	    PB_JobRow_assoc,
 					  PB_JobRow_alloc,	    PB_JobRow_start_usec,
 					  PB_JobRow_time_limit_sec, PB_JobRow_billing,
-					  PB_JobRow_suspended_usec, PB_JobRow_usage_factor_milli};
+					  PB_JobRow_suspended_usec, PB_JobRow_usage_factor_milli,
+					  PB_JobRow_qos,	    PB_JobRow_part_qos};
 	static const uint32_t of_spec[] = {PB_JobSpec_licenses};
 	MU_CLEANUP(builder_done) struct builder b = {.source = source, .st = st, .subset = subset};
 	const struct live_term running = live_number(LIVE_STATE, JOB_RUNNING);
@@ -127,6 +128,8 @@ int partial_state_for_shares(struct source *source, struct assoc_subset *subset,
 		code = assoc_subset_load(subset, source, st, err);
 	if (!code)
 		code = load_kinds(&b, after, sizeof after, err);
+	if (!code && with_budgets)
+		code = each_row(&b, SCH_ROW_PARTITION, "", load_row, err);
 	if (!code)
 		code = each_row(&b, SCH_ROW_NODE, "", note_gres, err);
 	if (!code)

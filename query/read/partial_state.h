@@ -6,8 +6,8 @@
 #include "query/read/assoc_subset.h"
 
 /* Fills the new state ST for the shares of SUBSET, which has been chosen. The cost is that subset and the running jobs. */
-int partial_state_for_shares(struct source *source, struct assoc_subset *subset, struct sch_state *st,
-			     struct mu_err *err);
+int partial_state_for_shares(struct source *source, struct assoc_subset *subset, bool with_budgets,
+			     struct sch_state *st, struct mu_err *err);
 
 /* Fills it for the priorities of the pending jobs with these IDs. The cost is these jobs and the nodes. */
 int partial_state_for_priorities(struct source *source, const uint32_t *ids, size_t count,

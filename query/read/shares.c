@@ -12,9 +12,10 @@
 #include "query/read/partial_state.h"
 #include "query/read/quotas.h"
 #include "query/store/past.h"
+#include "sched/budgets.h"
 #include "sched/partial.h"
 
-enum { JOBS_PER_PAGE = 20000 };
+enum { JOBS_PER_PAGE = 20000, BUDGET_USERS_MAX = 100 };
 
 static int add_message(struct answer *a, const ProtobufCMessage *m, uint32_t key)
 {
@@ -93,6 +94,17 @@ static bool wants_share(void *arg, const Mu__AssocRow *row)
 	       query_sees_association(&l->a->rights, row->account, row->user);
 }
 
+static void add_budgets(const struct share_listing *l, Mu__ShareRow *row)
+{
+	size_t visible = 0;
+
+	sch_explain_budgets(l->st, row, l->a->arena);
+	for (size_t i = 0; i < row->n_budget; i++)
+		if (query_sees_usage(&l->a->rights, row->budget[i]->account, row->budget[i]->user))
+			row->budget[visible++] = row->budget[i];
+	row->n_budget = visible;
+}
+
 static int take_share(void *arg, uint32_t number, Mu__ShareRow *row)
 {
 	struct share_listing *l = arg;
@@ -101,6 +113,8 @@ static int take_share(void *arg, uint32_t number, Mu__ShareRow *row)
 		add_decay_settings(l->st, row, l->a->arena);
 	if (!row->user || !*row->user)
 		row->n_quota = quotas_of_account(&l->quotas, row->account, &row->quota);
+	else if (l->a->query->with_budgets)
+		add_budgets(l, row);
 	if (row->n_quota && strcmp(row->quota[0]->account, row->account) != 0)
 		row->n_quota = 0; /* It is that of an account above. */
 	return add_message(l->a, &row->base, number + 1);
@@ -229,7 +243,8 @@ static int add_some_priorities(struct answer *a, struct sch_state *st)
 static int from_partial_state(struct answer *a, struct assoc_subset *subset)
 {
 	struct sch_state *st = sch_state_new();
-	int code = subset ? partial_state_for_shares(&a->source, subset, st, a->err) : add_some_priorities(a, st);
+	int code = subset ? partial_state_for_shares(&a->source, subset, a->query->with_budgets, st, a->err)
+			  : add_some_priorities(a, st);
 
 	if (!code && subset)
 		code = add_shares(a, st, subset);
@@ -261,6 +276,9 @@ int answer_computed(struct answer *a)
 
 		return a->source.has_live && names_jobs ? from_partial_state(a, NULL) : from_whole_state(a, NULL);
 	}
+	if (q->with_budgets && (!q->n_user || q->n_user > BUDGET_USERS_MAX))
+		return mu_fail(a->err, MU_EINVAL, "budgets were requested for %zu users; name 1 to %d", q->n_user,
+			       BUDGET_USERS_MAX);
 	MU_CLEANUP(assoc_subset_done)
 	struct assoc_subset subset = {.wants = share_asked, .arg = a, .with_siblings = true};
 	int code = assoc_subset_choose(&subset, &a->source, a->err);

@@ -115,7 +115,7 @@ static void enclose_steps(struct sch_ev *ev, struct sch_job *j, int64_t steps_en
 {
 	if (j->state != JOB_COMPLETING || !steps_end_usec)
 		return;
-	j->end_usec = MU_MAX(j->end_usec, MU_MIN(steps_end_usec, ev->now));
+	sch__job_move_end(ev->st, j, MU_MAX(j->end_usec, MU_MIN(steps_end_usec, ev->now)));
 	Mu__StepRow *row = sch__step_row(ev->st, j, j->attempt, MU_STEP_EXTERN, ev->arena);
 
 	if (!row || !row->end_usec)
@@ -245,6 +245,8 @@ static void store_outcome(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 	default:
 		break;
 	}
+	if (e->outcome->end_usec && sch__since(ev->st, SCH_LEVEL_MEASURED_ENDS))
+		store_end_time(ev, j, e->outcome->end_usec);
 	if (basis->state == JOB_COMPLETING && basis->allocated && !basis->lost && sch__reports_script(j, e))
 		store_exit(ev, j, e, j->end_state);
 }

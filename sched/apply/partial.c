@@ -61,6 +61,8 @@ void sch_partial_count_usage(struct sch_state *st, uint32_t assoc, const Mu__Job
 
 	mu_arena_reset(arena);
 	rare.licenses = text_in(arena, row->spec ? row->spec->licenses : NULL);
+	job.qos = text_in(arena, row->qos);
+	run.part_qos = text_in(arena, row->part_qos);
 	run.alloc = mu_arena_alloc(arena, row->n_alloc * sizeof(run.alloc[0]));
 	for (; run.alloc_count < row->n_alloc; run.alloc_count++)
 		run.alloc[run.alloc_count] = amounts_of(row->alloc[run.alloc_count], arena);

@@ -98,6 +98,26 @@ enum sch_end_cause sch__end_cause(const struct sch_job *j)
 	return j->run && sch__end_cause_known(j->run->end_cause) ? j->run->end_cause : SCH_END_UNKNOWN;
 }
 
+static enum sch_end_cause requeue_cause(const struct sch_state *st, const struct sch_job *j)
+{
+	enum sch_end_cause first = j->state == JOB_COMPLETING ? sch__end_cause(j) : SCH_END_UNKNOWN;
+
+	if (sch__in_grace_time(st, j) || first == SCH_END_PREEMPT_CANCEL)
+		return SCH_END_PREEMPT_REQUEUE;
+	if (first == SCH_END_UNKNOWN || !j->requeue_after)
+		return SCH_END_REQUEST;
+	struct sch_run_end end = sch__end_decide(st, j, first);
+
+	return end.requeue && end.delay == SCH_DELAY_BACKOFF ? first : SCH_END_REQUEST;
+}
+
+struct sch_run_end sch__requested_requeue(const struct sch_state *st, const struct sch_job *j)
+{
+	if (!sch__since(st, SCH_LEVEL_REQUEUE_IN_GRACE))
+		return sch__end_decide(st, j, SCH_END_REQUEST);
+	return sch__end_decide(st, j, requeue_cause(st, j));
+}
+
 static void set_requeue(struct sch_state *st, struct sch_job *j, bool requeue)
 {
 	if (j->state == JOB_COMPLETING)

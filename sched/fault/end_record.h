@@ -25,6 +25,10 @@ bool sch__in_grace_time(const struct sch_state *st, const struct sch_job *j);
 enum sch_end_cause sch__prevailing_cause(const struct sch_state *st, const struct sch_job *j,
 					 enum sch_end_cause cause);
 
+/* The end of J's run if a requeue without a hold is requested now. A job that answers its preemption, or another
+ * interruption, by requeueing itself is requeued for that first cause. */
+struct sch_run_end sch__requested_requeue(const struct sch_state *st, const struct sch_job *j);
+
 /* The stored cause of the last run of J, or SCH_END_UNKNOWN. */
 enum sch_end_cause sch__end_cause(const struct sch_job *j);
 

@@ -16,6 +16,7 @@
 #include "sched/record/intern.h"
 #include "sched/record/job_rare.h"
 #include "sched/state/queue.h"
+#include "sched/state/tally.h"
 #include "sched/state/room.h"
 
 #include <assert.h>
@@ -141,7 +142,10 @@ static void begins(struct sch_ev *ev, struct sch_job *j)
 	struct sch_state *st = ev->st;
 	if (!sch__lives(j))
 		return;
+	int64_t counted_until_usec = j->state == JOB_SUSPENDED ? j->run->suspend_usec : ev->now;
+
 	sch__due_clear(st, j);
+	sch__count_span(st, j, sch__run_since(j), counted_until_usec, -1);
 	j->start_usec = ev->now;
 	j->run->start_late_usec = j->run->start_moved_usec = 0;
 	j->run->suspended_usec = 0;

@@ -173,6 +173,16 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_
 		sch__wake(ev->st); /* Plans counted on its limit. */
 }
 
+void sch__job_move_end(struct sch_state *st, struct sch_job *j, int64_t end_usec)
+{
+	if (end_usec > j->end_usec)
+		sch__count_span(st, j, j->end_usec, end_usec, 1);
+	else
+		sch__count_span(st, j, end_usec, j->end_usec, -1);
+	j->end_usec = end_usec;
+	sch__touch(st, &j->rec);
+}
+
 void sch__job_backdate_end(struct sch_ev *ev, struct sch_job *j, int64_t end_usec)
 {
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
@@ -181,10 +191,8 @@ void sch__job_backdate_end(struct sch_ev *ev, struct sch_job *j, int64_t end_use
 		if (!part || part->state != JOB_COMPLETING || end_usec >= part->end_usec)
 			continue;
 		if (end_usec > sch__run_since(part) && end_usec > part->run->resize_usec &&
-		    end_usec > part->run->suspend_usec) {
-			part->end_usec = end_usec;
-			sch__touch(ev->st, &part->rec);
-		}
+		    end_usec > part->run->suspend_usec)
+			sch__job_move_end(ev->st, part, end_usec);
 	}
 }
 
@@ -376,7 +384,7 @@ void sch__job_finish_late(struct sch_ev *ev, struct sch_job *j, struct sch_run_e
 		finish_failed(ev, j, state);
 	sch__end_store(st, j, end);
 	int64_t earliest = j->run->resize_usec > sch__run_since(j) ? j->run->resize_usec : sch__run_since(j);
-	j->end_usec = end_usec > earliest ? end_usec : earliest;
+	sch__job_move_end(st, j, end_usec > earliest ? end_usec : earliest);
 	j->end_pos = ev->at->pos;
 	j->run->finished_late = true;
 	sch__str_drop(st, &j->run->failed_node);

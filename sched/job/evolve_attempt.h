@@ -17,6 +17,8 @@ void sch__job_ending(struct sch_ev *ev, struct sch_job *j, enum sch_end_cause ca
 /* The same for an END that is already decided; alone: without the other components. */
 void sch__job_ending_as(struct sch_ev *ev, struct sch_job *j, struct sch_run_end end);
 void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_end end);
+/* Corrects the End of J's last run, and with it the usage. */
+void sch__job_move_end(struct sch_state *st, struct sch_job *j, int64_t end_usec);
 /* Moves the End of a completing job and its components back, unless that would be before a start, resize or suspension. */
 void sch__job_backdate_end(struct sch_ev *ev, struct sch_job *j, int64_t end_usec);
 /* What sch__job_settle does in the end: J is COMPLETING and nothing has to happen any more. */

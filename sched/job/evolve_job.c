@@ -601,7 +601,8 @@ static void act_requeue(struct sch_ev *ev, struct sch_job *j)
 		return;
 	}
 	bool hold = ev->event->job_requeue->hold || special || j->state == JOB_SUSPENDED;
-	struct sch_run_end end = sch__end_decide(ev->st, j, hold ? SCH_END_REQUEST_HOLD : SCH_END_REQUEST);
+	struct sch_run_end end =
+	    hold ? sch__end_decide(ev->st, j, SCH_END_REQUEST_HOLD) : sch__requested_requeue(ev->st, j);
 	if (ended)
 		sch__interim_save(ev, &j->rec);
 	j->special_exit = special;

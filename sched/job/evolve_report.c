@@ -8,6 +8,7 @@
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_service.h"
 #include "sched/job/gpu_idle.h"
+#include "sched/job/step_parts.h"
 #include "sched/record/handlers.h"
 #include "sched/state/checkpoint.h"
 #include "sched/state/digest.h"
@@ -104,6 +105,11 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 		return store_steps_of_earlier_run(ev, j, r);
 	if (!j || !r->attempt || r->attempt != j->attempt || !j->run)
 		return sch__refuse(&ev->err, MU_EJOBID);
+	if (r->n_part && n && sch__alloc_on(j, r->attempt, n)) {
+		for (size_t i = 0; i < r->n_part; i++)
+			sch__step_enclose_part(ev, j, r->attempt, r->part[i]);
+		return 0;
+	}
 	bool is_about_run = r->checkpoint_sec || r->has_pause_left_sec || r->idle_gpus || r->ready_port ||
 			    (r->gpu_usage && sch__since(ev->st, SCH_LEVEL_GPU_USAGE));
 	struct sch_alloc *a = is_about_run && n ? sch__alloc_on(j, r->attempt, n) : NULL;

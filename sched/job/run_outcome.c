@@ -229,7 +229,7 @@ static void judge_running(const struct inquiry *q, Mu__RunOutcome *outcome)
 		set_effect(outcome, MU__RUN_OUTCOME__EFFECT__STOPPED, cause);
 	else if (report->batch)
 		set_effect(outcome, MU__RUN_OUTCOME__EFFECT__SCRIPT_ENDED, cause);
-	if (report->batch && cause == own)
+	if (report->batch)
 		SCH_SET(outcome, end_usec, job_end_usec(q));
 }
 
@@ -309,6 +309,8 @@ static void judge_run(const struct inquiry *q, Mu__RunOutcome *outcome)
 		judge_running(q, outcome);
 	else if (has_script && j->end_state == JOB_TIMEOUT && !outcome->basis->confirmed)
 		judge_timed_out(q, outcome);
+	else if (has_script && !outcome->basis->confirmed) /* It may have ended before the signal. */
+		SCH_SET(outcome, end_usec, job_end_usec(q));
 	else if (!has_script && timed_out_first(q))
 		set_effect(outcome, MU__RUN_OUTCOME__EFFECT__CORRECTED, SCH_END_TIME_LIMIT);
 	SCH_SET(outcome, node_cause, node_cause(q));

@@ -62,6 +62,20 @@ int64_t sch__steps_last_usec(const struct sch_state *st, const struct sch_job *j
 	return usec;
 }
 
+/* The job's first node has ended the step with its own tasks. A node's clock may be ahead. */
+void sch__step_enclose_part(struct sch_ev *ev, struct sch_job *j, uint32_t attempt, const Mu__StepRow *part)
+{
+	if (!part->srun_lost || !sch__since(ev->st, SCH_LEVEL_LAST_PART))
+		return;
+	Mu__StepRow *row = sch__step_row(ev->st, j, attempt, part->step, ev->arena);
+	int64_t end_usec = MU_MIN(part->end_usec, ev->now);
+
+	if (!row || !mu_job_state_ended(row->state) || row->srun_lost || end_usec <= row->end_usec)
+		return;
+	SCH_SET(row, end_usec, end_usec);
+	sch__step_put(ev->st, j, attempt, row);
+}
+
 static void merge_part(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *report,
 		       const Mu__StepRow *part)
 {
@@ -98,6 +112,8 @@ void sch__steps_store(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnd
 		if (!old || !old->result_of_parts)
 			sch__step_put(ev->st, j, report->attempt, row);
 	}
-	for (size_t i = 0; i < report->n_part; i++)
+	for (size_t i = 0; i < report->n_part; i++) {
 		merge_part(ev, j, report, report->part[i]);
+		sch__step_enclose_part(ev, j, report->attempt, report->part[i]);
+	}
 }

@@ -10,6 +10,9 @@
 
 void sch__steps_store(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *report);
 
+/* PART says when the tasks of a step ended on one node. If srun was killed, the step ends no earlier. */
+void sch__step_enclose_part(struct sch_ev *ev, struct sch_job *j, uint32_t attempt, const Mu__StepRow *part);
+
 /* A copy of the stored row in ARENA, or NULL. */
 Mu__StepRow *sch__step_row(const struct sch_state *st, const struct sch_job *j, uint32_t attempt,
 			   uint32_t step, struct mu_arena *arena);

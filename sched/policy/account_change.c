@@ -8,6 +8,7 @@
 #include "sched/policy/account_apply.h"
 #include "sched/policy/account_rows.h"
 #include "sched/policy/catalog.h"
+#include "sched/policy/own_limits.h"
 #include "sched/policy/quota_setup.h"
 #include "sched/policy/quota_withheld.h"
 #include "sched/record/handlers.h"
@@ -156,7 +157,7 @@ static int check_bounds(struct outlook *o, const Mu__AssocPut *p)
 	return 0;
 }
 
-/* As in Slurm, removing the limit is allowed. */
+/* own_limits.h has the other ways to get round such a limit. */
 static int check_own_limits(struct outlook *o, const Mu__AssocPut *p)
 {
 	const struct sch_assoc *own = sch__assoc_at(o->st, p->account, p->user, p->partition);
@@ -651,6 +652,8 @@ int sch__accounts_check(const struct sch_state *st, const Mu__Author *a, const M
 			struct mu_err *err)
 {
 	int rc = check_all(st, a, c, true, err);
+	if (!rc)
+		rc = sch__own_limits_check(st, a, c, err);
 	return rc ? rc : sch__quota_check_withheld(st, a, c, err);
 }
 
@@ -658,6 +661,8 @@ int sch__evolve_accounts_changed(struct sch_ev *ev)
 {
 	const Mu__AccountsChanged *c = ev->event->accounts_changed;
 	int rc = check_all(ev->st, ev->author, c, sch__since(ev->st, SCH_LEVEL_ACCOUNT_RIGHTS), &ev->err);
+	if (!rc && sch__since(ev->st, SCH_LEVEL_OWN_LIMITS))
+		rc = sch__own_limits_check(ev->st, ev->author, c, &ev->err);
 	if (!rc && sch__since(ev->st, SCH_LEVEL_WITHHELD_QUOTA))
 		rc = sch__quota_check_withheld(ev->st, ev->author, c, &ev->err);
 	if (!rc)

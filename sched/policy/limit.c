@@ -8,6 +8,7 @@
 #include "sched/policy/limit.h"
 #include "sched/policy/account_rows.h"
 #include "sched/policy/limit_reason.h"
+#include "sched/policy/job_account.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
@@ -52,13 +53,18 @@ static bool says(const struct sch_caps *caps, uint32_t limit, uint32_t tres)
 	return caps->plain[limit] >= 0;
 }
 
-/* Whether a QOS before S has a word of its own on LIMIT, of TRES where it is one by resource. */
+const struct sch_qos *sch__overruling_qos(const struct sch_spot *spots, const struct sch_spot *s, uint32_t limit,
+					  uint32_t tres)
+{
+	for (const struct sch_spot *k = spots; k < s; k++)
+		if (k->kind == 'Q' && k->qos != s->qos && says(k->caps, limit, tres))
+			return k->qos;
+	return NULL;
+}
+
 static bool overruled(const struct asked *q, const struct sch_spot *s, uint32_t limit, uint32_t tres)
 {
-	for (const struct sch_spot *k = q->v; k < s; k++)
-		if (k->kind == 'Q' && k->qos != s->qos && says(k->caps, limit, tres))
-			return true;
-	return false;
+	return sch__overruling_qos(q->v, s, limit, tres) != NULL;
 }
 
 /* The Ith limit by resource of S, as it is for this job: LimitFactor stretches what associations may hold. */
@@ -163,14 +169,9 @@ static __int128 ahead(const struct asked *q, const struct sch_spot *s, const str
 static bool over_minutes(const struct asked *q, const struct sch_spot *s, const struct sch_tally *more,
 			 uint32_t tres, int64_t minutes)
 {
-	static const struct sch_tally none;
-	uint64_t amount[SCH_TRES_MAX];
 	if (!s->usage || !q->d->v[tres])
 		return false;
-	sch__usage_at(q->st, s->usage, s->tally ? s->tally : &none,
-		      s->kind == 'A' || !sch__qos_flag(s->qos, QOS_NoDecay), q->st->cluster->limits_usec,
-		      amount, tres + 1);
-	__int128 sec = tres == SCH_TRES_MEM ? amount[tres] : amount[tres] / 1000;
+	__int128 sec = sch__spot_used_sec(q->st, s, tres, q->st->cluster->limits_usec);
 	if (sec >= (__int128)minutes * 60)
 		return true;
 	return q->st->accounts.policy.safe && sec + ahead(q, s, more, tres) > (__int128)minutes * 60;
@@ -529,8 +530,6 @@ static const char *limit_name(uint32_t limit)
 static void blame_numbers(const struct asked *q, const struct sch_spot *s, const struct sch_cap *c,
 			  struct sch_blame *ret)
 {
-	static const struct sch_tally none;
-	uint64_t amount[SCH_TRES_MAX];
 	uint32_t tres = c->tres == SCH_TRES_MAX ? SCH_TRES_WALL : c->tres;
 	int64_t ahead_sec = sch__tally_ahead(s->tally, tres, q->st->cluster->limits_usec);
 	ret->wanted = q->d->v[tres];
@@ -568,10 +567,7 @@ static void blame_numbers(const struct asked *q, const struct sch_spot *s, const
 		break;
 	case SCH_LIMIT_GRP_TRES_MINS:
 	case SCH_LIMIT_GRP_WALL:
-		sch__usage_at(q->st, s->usage, s->tally ? s->tally : &none,
-			      s->kind == 'A' || !sch__qos_flag(s->qos, QOS_NoDecay),
-			      q->st->cluster->limits_usec, amount, tres + 1);
-		ret->used = (int64_t)(tres == SCH_TRES_MEM ? amount[tres] : amount[tres] / 1000);
+		ret->used = (int64_t)sch__spot_used_sec(q->st, s, tres, q->st->cluster->limits_usec);
 		if (q->st->accounts.policy.safe) /* A part of a minute may be what keeps the job from fitting. */
 			ret->used += 59;
 		ret->used /= 60;
@@ -898,16 +894,10 @@ int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, co
 			 struct sch_want *w, struct mu_err *err)
 {
 	const struct sch_policy *p = &st->accounts.policy;
-	const struct sch_user *u = sch__user(st, a->user);
-	const struct sch_assoc *assoc, *allowed;
-	bool given = spec->account && *spec->account;
-	w->account = given ? sch__account_name(st, spec->account) : u ? u->row->default_account : NULL;
-	assoc = w->account && a->user ? sch__assoc_for(st, w->account, a->user, w->part[0]->row->conf->name)
-				      : NULL;
-	if (!assoc && p->associations)
-		return sch__refuse(err, MU_EACCOUNT);
-	w->assoc = assoc ? assoc->row->id : 0;
-	allowed = sch__qos_list_owner(st, assoc);
+	int rc = sch__job_account(st, a->user, spec->account, w, err);
+	if (rc)
+		return rc;
+	const struct sch_assoc *assoc = sch__assoc(st, w->assoc), *allowed = sch__qos_list_owner(st, assoc);
 	if (!spec->qos || !*spec->qos)
 		w->qos = default_qos(assoc, allowed);
 	else

@@ -4,6 +4,7 @@
 
 #include "sched/record/state.h"
 #include "sched/record/need_types.h"
+#include "sched/state/tally.h"
 
 /* REASON_None, or why J, wanting D for LIMIT_SEC in P, may not start now. EXTRA may be NULL. */
 uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
@@ -24,6 +25,10 @@ struct sch_headroom {
 /* All such limits, up to MAX, that apply to the pending J in P. EXTRA may be NULL. Returns their number. */
 size_t sch__limit_headroom(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			   const struct sch_extra *extra, struct sch_headroom *ret, size_t max);
+/* The QOS whose own LIMIT takes the place of that at S, which is one of a job's SPOTS; or NULL. TRES is SCH_TRES_MAX
+ * for a limit that names no resource. */
+const struct sch_qos *sch__overruling_qos(const struct sch_spot *spots, const struct sch_spot *s, uint32_t limit,
+					  uint32_t tres);
 /* The MaxTRESPerNode that applies to J in P. */
 struct sch_node_limit sch__limit_per_node(const struct sch_state *st, const struct sch_job *j,
 					  const struct sch_part *p);

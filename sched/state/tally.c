@@ -1,5 +1,6 @@
 /* sched/state/tally.c: what jobs hold, counted where limits look. All of it is derived from the rows of jobs. */
 #include "proto/base/map_walk.h"
+#include "proto/base/min_max.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
@@ -355,6 +356,62 @@ void sch__count_pause(struct sch_state *st, struct sch_job *j, int sign)
 	assert(j->tallied);
 	settle(st, j);
 	add_pause(st, j, sign);
+}
+
+static void correct_usage(struct sch_state *st, const struct sch_spot *s, const struct sch_tally *pace,
+			  int64_t from_usec, int64_t to_usec, int sign)
+{
+	uint64_t since_from[SCH_TRES_MAX], since_to[SCH_TRES_MAX];
+	bool decays = !sch__qos_flag(s->qos, QOS_NoDecay);
+	int64_t now = st->cluster->now_usec;
+	struct sch_usage *u = s->usage;
+
+	sch__usage_at(st, &(struct sch_usage){.usec = from_usec}, pace, decays, now, since_from, pace->count);
+	sch__usage_at(st, &(struct sch_usage){.usec = to_usec}, pace, decays, now, since_to, pace->count);
+	if (u->count < pace->count) {
+		u->amount = sch__grow(st, u->amount, u->count * sizeof(uint64_t), pace->count * sizeof(uint64_t));
+		u->count = pace->count;
+	}
+	for (uint32_t i = 0; i < pace->count; i++) {
+		uint64_t amount = since_from[i] - MU_MIN(since_from[i], since_to[i]);
+
+		if (sign > 0)
+			u->amount[i] = mu_fixed_add(u->amount[i], amount);
+		else /* An administrator may have cleared the usage since. */
+			u->amount[i] -= MU_MIN(u->amount[i], amount);
+	}
+}
+
+void sch__count_span(struct sch_state *st, const struct sch_job *j, int64_t from_usec, int64_t to_usec, int sign)
+{
+	struct sch_tally_item item[SCH_TRES_MAX] = {0};
+	struct sch_spot v[SCH_SPOTS];
+	struct sch_demand d;
+
+	if (from_usec / SCH_USEC >= to_usec / SCH_USEC || !sch__since(st, SCH_LEVEL_USAGE_FOLLOWS_RECORD))
+		return;
+	sch__demand_know(st, j);
+	sch__demand_running(st, j, &d);
+	struct sch_tally pace = {.item = item, .count = st->accounts.tres_count};
+	uint32_t n = sch__run_spots(st, j, v);
+
+	tally_pace(st, &pace, &d, j->run->usage_factor_milli, 0, 1);
+	settle(st, j);
+	for (uint32_t i = 0; i < n; i++)
+		if (v[i].usage)
+			correct_usage(st, &v[i], &pace, from_usec, to_usec, sign);
+	if (sign < 0 && st->accounts.timed)
+		sch__wake(st);
+}
+
+uint64_t sch__spot_used_sec(const struct sch_state *st, const struct sch_spot *s, uint32_t tres, int64_t now_usec)
+{
+	static const struct sch_tally idle;
+	const struct sch_tally *tally = s->tally ? s->tally : &idle;
+	uint64_t amount[SCH_TRES_MAX];
+
+	sch__usage_at(st, s->usage, tally, !sch__qos_flag(s->qos, QOS_NoDecay), now_usec, amount, tres + 1);
+	return tres == SCH_TRES_MEM ? amount[tres] : amount[tres] / 1000;
 }
 
 static void recount_running(struct sch_state *st, const struct sch_job *j, int sign)

@@ -47,6 +47,11 @@ void sch__count_submit_group(struct sch_state *st, uint32_t assoc, const struct 
 void sch__count_running(struct sch_state *st, struct sch_job *j, int sign);
 /* While J, which is counted, is suspended: what it holds counts for limits, and no usage grows of it. */
 void sch__count_pause(struct sch_state *st, struct sch_job *j, int sign);
+/* The record of J's last run gains (SIGN 1) or loses (-1) the time from FROM_USEC to TO_USEC, which is past. The usage
+ * follows, as if that had been known all along. */
+void sch__count_span(struct sch_state *st, const struct sch_job *j, int64_t from_usec, int64_t to_usec, int sign);
+/* The usage of an association or QOS at NOW_USEC, in seconds of the resource. */
+uint64_t sch__spot_used_sec(const struct sch_state *st, const struct sch_spot *s, uint32_t tres, int64_t now_usec);
 /* Each of these is called with -1 before and with 1 after a change of where jobs count, or of what is counted of them.
  * No row changes, and no job may change in between. None visits a pending job. */
 void sch__recount_running(struct sch_state *st, int sign);		/* the list of TRES */

@@ -85,7 +85,7 @@ def check_budget(c):
     lines = c.run("muster", "budget", "--user", USER, "--at", at).ok().out.splitlines()
     equal([line.split()[:4] for line in lines[1:4]],
           [["lab", "-", "cpu", "100.0"], ["vision", "-", "gres/gpu", "20.0"], ["vision", USER, "gres/gpu", "10.0"]], "the budgets")
-    equal(lines[2].split()[4:], ["%.1f" % (used / 60), "%.1f" % ((1200 - used) / 60)], "the hours used and left")
+    equal(lines[2].split()[4:6], ["%.1f" % (used / 60), "%.1f" % ((1200 - used) / 60)], "the hours used and left")
     check(lines[4].startswith("Usage is next cleared at ") and len(lines) == 5, "the remarks: %s", lines[4:])
     equal(checked_get(c, USER, "budget", "?at=" + at)["budgets"][1]["used_minutes"], used, "the route's used minutes")
     check("No budget" in c.run("muster", "budget").ok().out, "root has a budget")

@@ -10,6 +10,7 @@
 #include "proto/base/map.h"
 #include "proto/schema/rows.pb-c.h"
 #include "query/store/pick.h"
+#include "sched/budgets.h"
 #include "sched/partial.h"
 #include "sched/trace.h"
 #include "sched/why.h"
@@ -277,6 +278,10 @@ int sch_explain_share(const struct sch_state *st, uint32_t index, struct mu_aren
 int sch_explain_shares(const struct sch_state *st, uint32_t first, const struct sch_share_visitor *visitor)
 {
 	return 0;
+}
+
+void sch_explain_budgets(const struct sch_state *st, Mu__ShareRow *row, struct mu_arena *arena)
+{
 }
 
 void sch_partial_know_gres(struct sch_state *st, const char *name)

@@ -37,7 +37,7 @@ interface JobGroup {
 interface Allocation { node: string; gres?: { name: string; index?: number[]; share?: { gpu?: number }[] }[] }
 interface Holder extends JobLabel { allocations: Allocation[] }
 interface HoldersReply extends Reply { jobs: Holder[]; gpu_use: { job: number; percent?: number }[] }
-interface Budget { account: string; user: string; tres: string; limit_minutes: number; used_minutes: number }
+interface Budget { account: string; user: string; tres: string; limit_minutes: number; used_minutes: number; qos: string; set_aside_minutes: number }
 interface QueueReply extends Reply {
   total: number; offset: number; running: number; pending: number; reasons: { reason: string; count: number }[]; jobs: Job[]; unfinished: Job[];
 }

@@ -686,6 +686,15 @@ static bool report(struct story *s, uint32_t job, const char *node, char **word,
 	a->drain = mu_arena_strdup(&s->arena, story_value(word, "drain"));
 	story_failure(word, a);
 	story_gpu_errors(s, word, a);
+	if (story_value(word, "orphans")) {
+		Mu__StepRow part = MU__STEP_ROW__INIT;
+		SET(&part, step, 0);
+		SET(&part, srun_lost, true);
+		SET(&part, end_usec, s->h.now_usec - (int64_t)number(word, "orphans", 0) * 1000000);
+		a->part = mu_arena_alloc(&s->arena, sizeof(Mu__StepRow *));
+		a->part[0] = mu_arena_dup(&s->arena, &part, sizeof part);
+		a->n_part = 1;
+	}
 	if (batch && flag(word, "step")) {
 		static Mu__StepRow step;
 		static Mu__StepRow *list[] = {&step};

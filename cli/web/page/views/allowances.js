@@ -27,9 +27,24 @@ function quotaTile(quota) {
 }
 
 /** @param {Budget} budget */
-const budgetTile = ({ account, user, tres, limit_minutes: limit, used_minutes: used }) => tile(
-  `${user ? "Your budget in" : "Budget of"} ${account}: ${tres === "mem" ? "MiB" : resource(tres)}-hours`,
-  `${hours(60 * Math.max(limit - used, 0))} left`, `of ${hours(60 * limit)}`, limit ? used / limit : 1);
+function budgetTitle({ account, user, qos }) {
+  if (qos) return `Budget of QOS ${qos}`;
+  return user ? `Your budget in ${account}` : `Budget of ${account}`;
+}
+
+/** @param {string} tres */
+function budgetUnit(tres) {
+  if (tres === "wall") return "job";
+  return tres === "mem" ? "MiB" : resource(tres);
+}
+
+/** @param {Budget} budget */
+function budgetTile(budget) {
+  const limit = budget.limit_minutes;
+  const taken = budget.used_minutes + budget.set_aside_minutes;
+  return tile(`${budgetTitle(budget)}: ${budgetUnit(budget.tres)}-hours`,
+    `${hours(60 * Math.max(limit - taken, 0))} left`, `of ${hours(60 * limit)}`, limit ? taken / limit : 1);
+}
 
 /** @param {string | null} at @returns {Promise<{quotas: Quota[], budgets: Budget[]}>} */
 export async function loadAllowances(at) {
