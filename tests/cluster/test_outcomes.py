@@ -1,6 +1,6 @@
 """The planted outcomes of tests/outcomes, and its checks on planted violations."""
 from harness import equal, size, test
-from outcomes import campaign, checks
+from outcomes import bills, campaign, checks
 from outcomes.checks import Job, Mark, Run
 
 DONE = Run("COMPLETED 0:0", {"batch": "COMPLETED 0:0"})
@@ -34,6 +34,15 @@ def test_outcomes_checks(t):
             marks.setdefault(name, []).append(Mark(line, event, "job" if event == "done" else "n1"))
         records = checks.parse_records("\n".join(RECORDS.replace(old, new).split()))
         equal([found.kind for found in checks.violations(JOBS, records, marks, False)], kinds, "with %r for %r" % (new, old))
+
+
+@test(build="plain", prolog=False)
+def test_outcomes_bill_checks(t):
+    runs = [bills.Record("a", "red", 1000, 130)]
+    totals = {"sshare": {"red": 129, "root": 130}, "muster budget": {"red": 120, "root": 180}}
+    equal([found.job for found in bills.check_totals(runs, totals)], ["red", "root"], "the wrong bills")
+    for clocks, count in ("a done 1000\na epilog 1001", 0), ("a done 1001", 1), ("a done 990", 1), ("a epilog 990", 1):
+        equal(len(list(bills.check_clocks(runs, bills.parse_clocks(clocks)))), count, "the wrong ends with %r" % clocks)
 
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)

@@ -6,7 +6,7 @@ import time
 
 from harness import Clients, check, wait_until
 
-from . import checks
+from . import bills, checks
 from .case import Case
 from .disturb import Faults
 from .plants import QUICK, SLOW
@@ -94,6 +94,7 @@ def run(t, job_count, has_controller_programs):
     c.script(listing, "records")
     found += checks.violations(jobs, checks.parse_records(listing), bed.marks, has_controller_programs)
     found += faults.violations
+    found += bills.violations(t, c)
     report(t, jobs, faults, found)
     check(not found, "violations: %s", dict(collections.Counter(violation.kind for violation in found)))
     c.wait_idle()

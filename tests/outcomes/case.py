@@ -4,16 +4,19 @@ import os
 import random
 import subprocess
 import time
+import zlib
 
 from harness import USER, Deadline, check, local
 
+from .bills import ACCOUNTS
 from .checks import Job, Run
 from .testbed import NODES, make_pipe
 
 PATIENCE_SEC = 240
 PROGRAM_SEC = (0, 0, 0.2, 1, 3)
 COMPLETED = "COMPLETED 0:0"
-PREAMBLE = ('mark() { echo "$SLURM_JOB_NAME${SLURM_ARRAY_TASK_ID:+_$SLURM_ARRAY_TASK_ID} $1 ${2:-job}" >>journal; }; '
+PREAMBLE = ('job=$SLURM_JOB_NAME${SLURM_ARRAY_TASK_ID:+_$SLURM_ARRAY_TASK_ID}; '
+            'mark() { echo "$job $1 ${2:-job}" >>journal; [ $1 != done ] || echo "$job done $(date +%s)" >>clocks; }; '
             "mark script $SLURMD_NODENAME; ")
 
 
@@ -22,6 +25,7 @@ class Case:
         self.bed, self.name, self.draw = bed, name, random.Random(seed)
         self.nodes = sorted(self.draw.sample(NODES, self.draw.choice((1, 2, 2, 3))))
         self.lengths = {program: self.draw.choice(PROGRAM_SEC) for program in ("prolog", "epilog")}
+        self.account = ACCOUNTS[zlib.crc32(name.encode()) % len(ACCOUNTS)]
         self.jobs, self.ids = [], []
         self.cleanup = contextlib.ExitStack()
         self.gate = self.client = None
@@ -34,7 +38,7 @@ class Case:
 
     def options(self, name, nodes):
         comment = "%(prolog)s,%(epilog)s" % self.lengths if name == self.name else "0,%s" % self.draw.choice(PROGRAM_SEC)
-        return ["-J", name, "-w", ",".join(nodes), "-N%d" % len(nodes), "-n%d" % max(len(nodes), 2), "--comment=" + comment]
+        return ["-J", name, "-A", self.account, "-w", ",".join(nodes), "-N%d" % len(nodes), "-n%d" % max(len(nodes), 2), "--comment=" + comment]
 
     def sbatch(self, name, nodes, script, *options):
         words = ["--parsable", "-o", "output/%x", "--open-mode=append", *self.options(name, nodes), *options]

@@ -10,6 +10,7 @@ epilog_slurmd) length=${SLURM_JOB_COMMENT#*,} ;;
 *) length=0.3 place=controller ;;
 esac
 echo "$job ${SLURM_SCRIPT_CONTEXT%_*} $place" >>journal
+[ "$SLURM_SCRIPT_CONTEXT" != epilog_slurmd ] || echo "$job epilog $(date +%s)" >>clocks
 case $length in
 0) ;;
 gate) read -r _ <"pipes/$job.gate" ;;

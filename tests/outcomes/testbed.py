@@ -10,6 +10,7 @@ import time
 
 from harness import local
 
+from . import bills
 from .checks import Mark
 
 NODES = ("n1", "n2", "n3", "n4")
@@ -18,7 +19,7 @@ ABSENT_AT_END, ABSENT_AT_START = "n5", "n6"
 # No job waits for CPUs, so a job is preempted only for its lane: a generic resource that one case uses at a time.
 CPUS, LANES = 1024, 12
 SETTINGS = {"MinJobAge": 2, "KillWait": 10, "MessageTimeout": 100, "AuthInfo": "cred_expire=1", "GresTypes": "lane",
-            "PreemptType": "preempt/partition_prio", "PreemptMode": "REQUEUE"}
+            "PreemptType": "preempt/partition_prio", "PreemptMode": "REQUEUE", **bills.SETTINGS}
 PARTITIONS = {"debug": "Default=YES PriorityTier=2", "no_grace": "GraceTime=0", "short_grace": "GraceTime=2",
               "long_grace": "GraceTime=3600"}
 
@@ -31,8 +32,9 @@ def install_scripts(c):
     (home / "pipes").mkdir()
     (home / "output").mkdir()
     (home / "output").chmod(0o777)
-    (home / "journal").touch()
-    (home / "journal").chmod(0o666)
+    for name in ("journal", "clocks"):
+        (home / name).touch()
+        (home / name).chmod(0o666)
 
 
 def make_pipe(c, job_name, suffix):
@@ -51,6 +53,7 @@ def start_cluster(t, has_controller_programs):
     conf = local.default_conf(c.c)[0].partition("PartitionName=")[0].replace("State=UNKNOWN", "Gres=" + lanes)
     conf += "".join("PartitionName=%s Nodes=ALL %s\n" % row for row in PARTITIONS.items())
     local.up(c.c, c.script(conf, "planted.conf"), 120)
+    bills.set_up(c)
     return c
 
 
