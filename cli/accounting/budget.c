@@ -26,7 +26,8 @@ static bool is_same(const Mu__Budget *a, const Mu__Budget *b)
 
 static void join_overrides(Mu__Budget *kept, const Mu__Budget *other, struct mu_arena *arena)
 {
-	char **names = mu_arena_alloc(arena, (kept->n_overridden_by + other->n_overridden_by) * sizeof *names);
+	char **names =
+	    mu_arena_alloc(arena, (kept->n_overridden_by + other->n_overridden_by) * sizeof *names);
 	size_t count = kept->n_overridden_by;
 
 	for (size_t i = 0; i < count; i++)
@@ -93,8 +94,8 @@ static void print_row(struct cli *c, const Mu__Budget *budget)
 	int64_t left = MAX(budget->limit_minutes - budget->used_minutes - budget->set_aside_minutes, 0);
 
 	fprintf(c->out, "%-16s %-12s %-16s %12.1f %12.1f %12.1f %-12s %s\n", or_dash(budget->account),
-		or_dash(budget->user), budget->tres, hours(budget->limit_minutes), hours(budget->used_minutes),
-		hours(left), or_dash(budget->qos), or_dash(budget->partition));
+		or_dash(budget->user), budget->tres, hours(budget->limit_minutes),
+		hours(budget->used_minutes), hours(left), or_dash(budget->qos), or_dash(budget->partition));
 }
 
 static void print_notes(struct cli *c, const Mu__Budget *budget, const Mu__ShareRow *settings)

@@ -112,12 +112,18 @@ int partial_state_for_shares(struct source *source, struct assoc_subset *subset,
 {
 	static const uint8_t before[] = {SCH_ROW_CLUSTER, SCH_ROW_CONFIG},
 			     after[] = {SCH_ROW_QOS, SCH_ROW_FAIR_SHARE};
-	static const uint32_t of_job[] = {PB_JobRow_spec,	    PB_JobRow_state,
-					  PB_JobRow_account,	    PB_JobRow_assoc,
-					  PB_JobRow_alloc,	    PB_JobRow_start_usec,
-					  PB_JobRow_time_limit_sec, PB_JobRow_billing,
-					  PB_JobRow_suspended_usec, PB_JobRow_usage_factor_milli,
-					  PB_JobRow_qos,	    PB_JobRow_part_qos};
+	static const uint32_t of_job[] = {PB_JobRow_spec,
+					  PB_JobRow_state,
+					  PB_JobRow_account,
+					  PB_JobRow_assoc,
+					  PB_JobRow_alloc,
+					  PB_JobRow_start_usec,
+					  PB_JobRow_time_limit_sec,
+					  PB_JobRow_billing,
+					  PB_JobRow_suspended_usec,
+					  PB_JobRow_usage_factor_milli,
+					  PB_JobRow_qos,
+					  PB_JobRow_part_qos};
 	static const uint32_t of_spec[] = {PB_JobSpec_licenses};
 	MU_CLEANUP(builder_done) struct builder b = {.source = source, .st = st, .subset = subset};
 	const struct live_term running = live_number(LIVE_STATE, JOB_RUNNING);

@@ -27,8 +27,8 @@ size_t sch__limit_headroom(const struct sch_state *st, const struct sch_job *j, 
 			   const struct sch_extra *extra, struct sch_headroom *ret, size_t max);
 /* The QOS whose own LIMIT takes the place of that at S, which is one of a job's SPOTS; or NULL. TRES is SCH_TRES_MAX
  * for a limit that names no resource. */
-const struct sch_qos *sch__overruling_qos(const struct sch_spot *spots, const struct sch_spot *s, uint32_t limit,
-					  uint32_t tres);
+const struct sch_qos *sch__overruling_qos(const struct sch_spot *spots, const struct sch_spot *s,
+					  uint32_t limit, uint32_t tres);
 /* The MaxTRESPerNode that applies to J in P. */
 struct sch_node_limit sch__limit_per_node(const struct sch_state *st, const struct sch_job *j,
 					  const struct sch_part *p);

@@ -36,7 +36,7 @@ def ends(c, name):
 
 def check_end(c, name, last_task_sec):
     for end in ends(c, name):
-        check(last_task_sec - 1 <= end <= last_task_sec + bills.LATE_SEC, "%s: an End is %d s after the last task", name, end - last_task_sec)
+        check(-1 <= end - last_task_sec <= bills.LATE_SEC, "%s: an End is %d s after the last task", name, end - last_task_sec)
 
 
 def check_totals(c):
@@ -195,7 +195,8 @@ def test_coordinator_keeps_own_limits(t):
            "modify user games where account=lab set MaxJobs=-1", "add user games account=new", user=USER)
     before = lines(c, "sacctmgr", "-nP", "show", "assoc")
     for command in (own + "MaxJobs=2", own + "MaxJobs=-1", own + "GrpTRESMins=cpu=-1", own + "RawUsage=0",
-                    "delete user %s account=lab" % USER, "add user %s account=lab partition=debug" % USER, "add user %s account=new" % USER):
+                    "delete user %s account=lab" % USER, "add user %s account=lab partition=debug" % USER,
+                    "add user %s account=new" % USER):
         done = c.run("sacctmgr", "-i", *command.split(), user=USER)
         check(done.code and "own limits in account lab" in done.out + done.err, "%s: %r", command, done.out + done.err)
     equal(lines(c, "sacctmgr", "-nP", "show", "assoc"), before, "the associations")

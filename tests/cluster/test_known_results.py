@@ -139,12 +139,12 @@ def test_side_step_fails(t):
     watched = submit(c, "watched", "./task watched", "-wn2")
     for name in "steps", "plain", "fails", "watched":
         c.read(name + ".n2", 60)
+    with inject.full(spool):  # This comes first, because the files of an ended step would free some space.
+        for job in jobs:
+            c.run("srun", "--jobid", job, "--overlap", "true", user=USER).refused("No space left")
     start_client(c, "side", "srun", "--jobid", watched, "--overlap", "./task", "side")
     signal_step(c, "side.n2", signal.SIGKILL)
     check(c.read("side.code", 60) != "0\n", "the killed step succeeded")
-    with inject.full(spool):
-        for job in jobs:
-            c.run("srun", "--jobid", job, "--overlap", "true", user=USER).refused("No space left")
     c.script("", "go")
     jobs[watched] = "COMPLETED|"
     wait_gone(c, *jobs)

@@ -38,7 +38,8 @@ class Case:
 
     def options(self, name, nodes):
         comment = "%(prolog)s,%(epilog)s" % self.lengths if name == self.name else "0,%s" % self.draw.choice(PROGRAM_SEC)
-        return ["-J", name, "-A", self.account, "-w", ",".join(nodes), "-N%d" % len(nodes), "-n%d" % max(len(nodes), 2), "--comment=" + comment]
+        return ["-J", name, "-A", self.account, "-w", ",".join(nodes), "-N%d" % len(nodes), "-n%d" % max(len(nodes), 2),
+                "--comment=" + comment]
 
     def sbatch(self, name, nodes, script, *options):
         words = ["--parsable", "-o", "output/%x", "--open-mode=append", *self.options(name, nodes), *options]
