@@ -7,7 +7,7 @@
 
 struct sch_filter_context {
 	uint64_t config_pos;
-	const char *default_account, *default_qos; /* of the owner's default association; NULL: none is set */
+	const char *default_account;  /* of the owner; NULL: none is set */
 	Mu__PartitionRow **partition; /* that the author may use, without their expanded node lists */
 	size_t partition_count;
 };
@@ -20,6 +20,9 @@ void sch_filter_partition_nodes(const struct sch_state *st, const char *name, st
 /* Appends the QOS that USER may use with ACCOUNT, by name and with commas. ACCOUNT and PARTITION may be NULL. */
 void sch_filter_assoc_qos(const struct sch_state *st, const char *user, const char *account,
 			  const char *partition, struct mu_buf *out);
+/* Appends the default QOS of the same association, if one is set. */
+void sch_filter_default_qos(const struct sch_state *st, const char *user, const char *account,
+			    const char *partition, struct mu_buf *out);
 /* Returns false if there is no such QOS. */
 bool sch_filter_qos_priority(const struct sch_state *st, const char *name, uint32_t *ret);
 /* Whether the request with ID has been answered. */

@@ -426,8 +426,10 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 		}
 		if (!rc && (*ret)->has_work_left) { /* The time-out is for a controller that does not answer. */
 			until = quorum_until = cli_mono_msec() + c->conf.message_timeout_sec * INT64_C(1000);
-			seen->unfinished = seen->is_query ? NULL : *ret;
-			seen->maybe_accepted = true;
+			if (!(*ret)->has_maybe_accepted) { /* Else the request only waits for its turn. */
+				seen->unfinished = seen->is_query ? NULL : *ret;
+				seen->maybe_accepted = true;
+			}
 			if (c->verbose && !c->quiet)
 				cli_say(c, "waiting: %s", (*ret)->text);
 			continue;

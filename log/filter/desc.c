@@ -526,10 +526,12 @@ static int set_script(struct desc *d, const struct field *f, struct value v, str
 	return 0;
 }
 
-static struct value assoc_qos(struct desc *d)
+/* The association is that of the request as it is now, with the script's changes. */
+static struct value assoc_qos(struct desc *d, bool only_default)
 {
 	Mu__FilterQuestion question = MU__FILTER_QUESTION__INIT;
 
+	question.has_default_qos = question.default_qos = only_default;
 	question.user = d->job ? d->job->user : d->call->author->user;
 	question.account = d->spec->account ? d->spec->account : d->call->default_account;
 	question.partition = d->spec->n_partition == 1 ? d->spec->partition[0] : NULL;
@@ -565,9 +567,9 @@ static struct value get_context(struct desc *d, const struct field *f)
 	case DEFAULT_ACCOUNT:
 		return value_text(call->default_account);
 	case DEFAULT_QOS:
-		return value_text(call->default_qos);
+		return assoc_qos(d, true);
 	case ASSOC_QOS:
-		return assoc_qos(d);
+		return assoc_qos(d, false);
 	case HET_OFFSET:
 		return value_optional(d->update || (call->n_spec > 1 && !call->n_label), d->component);
 	case SPANK_ENV_SIZE:

@@ -29,9 +29,6 @@ void sch_filter_context(const struct sch_state *st, const Mu__Author *author, co
 
 	*ret =
 	    (struct sch_filter_context){.config_pos = st->config.row->since_pos, .default_account = account};
-	for (const struct sch_assoc *a = account ? sch__assoc_for(st, account, owner, "") : NULL;
-	     a && !ret->default_qos; a = a->parent)
-		ret->default_qos = a->row->default_qos;
 	ret->partition = mu_arena_alloc(arena, (st->part_count + 1) * sizeof(void *));
 	for (uint32_t i = 0; i < st->part_count; i++) {
 		const struct sch_part *part = st->part[i];
@@ -65,6 +62,17 @@ void sch_filter_assoc_qos(const struct sch_state *st, const char *user, const ch
 	     q = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len))
 		if (sch__listed(a->row->qos, a->row->n_qos, q->row->name))
 			mu_buf_printf(out, "%s%s", out->len > from ? "," : "", q->row->name);
+}
+
+void sch_filter_default_qos(const struct sch_state *st, const char *user, const char *account,
+			    const char *partition, struct mu_buf *out)
+{
+	const struct sch_assoc *a = account ? sch__assoc_for(st, account, user, partition) : NULL;
+
+	while (a && !a->row->default_qos)
+		a = a->parent;
+	if (a)
+		mu_buf_printf(out, "%s", a->row->default_qos);
 }
 
 bool sch_filter_qos_priority(const struct sch_state *st, const char *name, uint32_t *ret)

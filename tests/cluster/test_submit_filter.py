@@ -43,6 +43,10 @@ local rules = {
     rewrite = function(d) d.script = d.script .. "\\necho added\\n" d.environment.SECRET = "hunter2" d.environment.GONE = nil end,
     modules = function(d) d.comment = require("cjson").encode{dofile(HOME .. "/part.lua"), io.popen("sinfo -h -pgpu -o%R"):read("*l")} end,
     count = function(d) local n = 0 for _ in pairs(slurm.jobs) do n = n + 1 end d.comment = n end,
+    book = function(d) local spent = io.open(HOME .. "/spent")
+        os.execute("until [ -e " .. HOME .. "/go ]; do sleep 0.05; done")
+        if spent then slurm.log_user("no budget") return slurm.ERROR end
+        io.open(HOME .. "/spent", "w"):close() end,
     trusted = function(d) d.admin_comment = (d.admin_comment or "") .. "seen" end,
     whose = function(d) slurm.log_user("%s %s", d.user_name, tostring(d.cron_job)) end,
     slots = function(d) d.tres_per_job = "gres/slot=3" d.partition = "slots" end,
@@ -229,7 +233,7 @@ def test_limits_on_interactive_jobs(t):
 @test(sizes="ci full", seconds=240)
 def test_submit_filter_faults(t):
     """A script that fails in any way costs that one request."""
-    c = filtered_cluster(t, MessageTimeout="120")
+    c = filtered_cluster(t, MessageTimeout="120", SlurmctldParameters="job_submit_processes=2")
     for name, said in (("error", "broken rule"), ("bad_value", "job_desc.min_nodes: -7 is not between"), ("exit", "exited or crashed"),
                        ("crash", "exited or crashed"), ("memory", "more than 512 MiB")):
         sbatch(c, name).refused("job_submit.lua failed", said)
@@ -249,12 +253,32 @@ def test_submit_filter_faults(t):
 
     job = sbatch(c, "plain").ok().out.strip()
     set_timeout(c, 2)
-    sbatch(c, "loop").refused("did not finish within 1 seconds")
+    sbatch(c, "loop").refused("did not finish within 1.8 seconds")
     c.run("scontrol", "update", "job=" + job, "comment=loop").refused("did not finish within")
     sbatch(c, "wait").refused("did not finish within")
     wait_until("the end of the script and its program", 30,
                lambda: is_gone(c.read("waiter").strip()) and all(is_gone(pid) for pid, _ in calls(c, "loop")))
     equal(sorted(c.run("squeue", "-h", "-t", "PD", "-o", "%j").ok().out.split()), ["flood"] + ["plain"] * 6 + ["wait"], "the queue")
+
+
+@test(sizes="ci full", prolog=False)
+def test_submit_filter_one_at_a_time(t):
+    """A call has the site's data to itself and sees the jobs of earlier calls, and a command keeps waiting for its turn."""
+    c = filtered_cluster(t, MessageTimeout="40")
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        first = pool.submit(sbatch, c, "book")
+        wait_until("the first call", 30, lambda: calls(c, "book"))
+        said = c.script("", "second")
+        second = pool.submit(c.run, "sh", "-c", "sbatch -v -H -J book --wrap true 2>>%s" % said)
+        wait_until("the second command's wait", 30, lambda: "busy with earlier requests" in c.read("second"))
+        equal(len(calls(c, "book")), 1, "calls while the first one runs")
+        c.script("", "go")
+        first.result().ok()
+        second.result().refused()
+        check("no budget" in c.read("second"), "the second command said %s", c.read("second"))
+
+        jobs = list(pool.map(lambda user: sbatch(c, "count", user=user).ok().out, [USER, None] * 8))
+    equal(sorted(int(shown(c, job, "%k")) for job in jobs), list(range(1, 17)), "the jobs that each call saw")
 
 
 @test()
@@ -466,7 +490,7 @@ def test_submit_filter_join(t):
 @test(sizes="ci full", seconds=240)
 def test_submit_filter_failover(t):
     """The leader dies during a call. Its successor filters the request, and repetitions make no second job."""
-    c = filtered_cluster(t, controllers=3, MessageTimeout="120")
+    c = filtered_cluster(t, controllers=3, MessageTimeout="120", SlurmctldParameters="job_submit_processes=2")
     leader = c.leader()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         waiting, looping = pool.submit(sbatch, c, "wait"), pool.submit(sbatch, c, "loop", user=None)
@@ -502,7 +526,7 @@ def test_submit_filter_failover(t):
     set_timeout(c, 10)
     follower = next(name for name in c.controllers() if name != c.leader())
     text = wire.one(wire.request(c.socket(follower), submission("loop"), 60 * SLOW), 2, b"").decode()
-    check("did not finish within 5 seconds" in text, "a follower answered %r", text)
+    check("did not finish within 9 seconds" in text, "a follower answered %r", text)
     os.unlink(c.dir + "/job_submit.lua")
     c.check_history(*c.controllers())
 

@@ -69,6 +69,8 @@ static void release_quotas(struct ctl_req *req)
 
 void ctl_req_free(struct ctl *c, struct ctl_req *req)
 {
+	if (req->on_free)
+		req->on_free(c);
 	ctl_pacing_done(req);
 	release_quotas(req);
 	mu_arena_free(&req->arena);

@@ -33,6 +33,7 @@ struct ctl_req {
 	struct sch_verdict verdict;
 	uint64_t pos;
 	void (*on_position)(struct ctl *c, struct ctl_req *req); /* see ctl_read_position */
+	void (*on_free)(struct ctl *c);
 	void (*after_token_gate)(struct ctl *c, struct ctl_req *req);
 	ctl_fn on_view;	       /* if set, ctl_read runs it on a reader thread once the view is up to date */
 	int64_t received_usec; /* monotonic; 0: it is not counted in the traffic statistics */

@@ -84,7 +84,6 @@ void ctl_filter_pack_call(struct ctl *c, struct ctl_req *req, struct mu_view las
 	call.log_level = diag_get_level();
 	call.last_script = (ProtobufCBinaryData){last_script.len, (uint8_t *)last_script.data};
 	call.default_account = (char *)context.default_account;
-	call.default_qos = (char *)context.default_qos;
 	call.partition = context.partition;
 	call.n_partition = context.partition_count;
 	mu_pb_pack(&call.base, out);
@@ -97,6 +96,8 @@ static void pack_qos(const struct sch_state *st, const Mu__FilterQuestion *quest
 
 	if (question->priority_of)
 		answer.has_priority = sch_filter_qos_priority(st, question->priority_of, &answer.priority);
+	else if (question->default_qos)
+		sch_filter_default_qos(st, question->user, question->account, question->partition, &list);
 	else
 		sch_filter_assoc_qos(st, question->user, question->account, question->partition, &list);
 	answer.has_blob = list.len > 0;

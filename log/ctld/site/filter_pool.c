@@ -15,7 +15,7 @@
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 
-enum { WORKERS_MAX = 16, STALLED_MSEC = 250, RETRY_MSEC = 500, KEY_BYTES = 32 };
+enum { WORKERS_MAX = 16, STALLED_MSEC = 250, KEPT_TURN_MSEC = 2000, KEY_BYTES = 32 };
 
 /* A request and its repetitions. It lies in the arena of the first. */
 struct call {
@@ -26,12 +26,13 @@ struct call {
 	int64_t queued_msec;
 };
 
-/* A user with calls. The first is running if RUNNING. */
+/* A user with calls, or whose commands are about to ask again. The first call is running if RUNNING. */
 struct user {
 	struct user *next;
 	uint32_t uid;
 	struct call *first, *last;
 	bool running;
+	int64_t kept_until_msec; /* so long it keeps its turn without calls */
 };
 
 struct worker {
@@ -40,6 +41,8 @@ struct worker {
 	int64_t started_msec;
 	uint64_t serial; /* of the call */
 	bool fresh;	 /* it has had no call yet */
+	bool awaits_jobs;
+	uint32_t jobs_from; /* with AWAITS_JOBS: its question */
 };
 
 static struct {
@@ -48,23 +51,24 @@ static struct {
 	struct user *users; /* the one whose turn is next comes first */
 	struct mu_map calls;
 	uint64_t serial;
+	size_t unanswered;	   /* requests that have passed the filter, and may still change the jobs */
 	struct mu_buf last_script; /* the last version that loaded, for a new process */
 } pool;
 
-/* Together the two limits end before a command gives up. */
 static int64_t share_of_timeout_msec(unsigned percent)
 {
 	return mu_conf_MessageTimeout(sch_config(pool.ctl->st)) * 10 * percent;
 }
 
+/* Together the two limits end when a command gives up, so that the user learns the cause. */
 static int64_t run_limit_msec(void)
 {
-	return share_of_timeout_msec(50);
+	return share_of_timeout_msec(90);
 }
 
 static int64_t wait_limit_msec(void)
 {
-	return share_of_timeout_msec(30);
+	return share_of_timeout_msec(10);
 }
 
 /* ---- the queue ---- */
@@ -120,12 +124,18 @@ static void refuse_all(struct ctl_req *requests, const char *text)
 	}
 }
 
-static void turn_away(struct ctl_req *requests)
+/* A command that is still there repeats its request at once, and begins its time-out anew. */
+static void ask_for_repetition(struct ctl_req *requests)
 {
+	Mu__Reply reply = MU__REPLY__INIT;
+
+	reply.has_code = reply.has_work_left = reply.has_maybe_accepted = true;
+	reply.code = MU_ENOTREADY;
+	reply.text = "The job submit filter is busy with earlier requests";
 	for (struct ctl_req *req; (req = requests);) {
 		requests = req->next;
-		ctl_req_busy(pool.ctl, req, RETRY_MSEC,
-			     "The job submit filter is busy with earlier requests; try again");
+		reply.maybe_accepted = req->maybe_in_log;
+		ctl_req_answer(pool.ctl, req, &reply);
 	}
 }
 
@@ -137,6 +147,7 @@ static struct ctl_req *release(struct worker *w)
 
 	assert(u && u->running);
 	w->user = NULL;
+	w->awaits_jobs = false;
 	return end_turn(u);
 }
 
@@ -183,6 +194,12 @@ static void answer_question(struct worker *w, const Mu__FilterQuestion *question
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf answer = {0};
 
+	/* slurm.jobs must show what earlier calls have accepted. Scripts that do not read it need not wait for commits. */
+	w->awaits_jobs = question->has_jobs_from && pool.unanswered;
+	if (w->awaits_jobs) {
+		w->jobs_from = question->jobs_from;
+		return;
+	}
 	if (ctl_filter_pack_answer(pool.ctl, w->user->first->requests, question, &answer)) {
 		filter_process_send(&w->process, (struct mu_view){answer.data, answer.len});
 		return;
@@ -191,6 +208,35 @@ static void answer_question(struct worker *w, const Mu__FilterQuestion *question
 	*read = (struct blob_read){.worker = w, .serial = w->serial};
 	memcpy(read->hash.b, question->blob.data, MU_HASH_BYTES);
 	ctl_read_task(pool.ctl, read_blob, read);
+}
+
+static void answer_awaited_jobs(struct ctl *c, void *unused)
+{
+	Mu__FilterQuestion question = MU__FILTER_QUESTION__INIT;
+
+	question.has_jobs_from = true;
+	for (struct worker *w = pool.worker; w < pool.worker + WORKERS_MAX && !c->closing; w++) {
+		question.jobs_from = w->jobs_from;
+		if (w->awaits_jobs)
+			answer_question(w, &question);
+	}
+}
+
+static bool any_awaits_jobs(void)
+{
+	for (const struct worker *w = pool.worker; w < pool.worker + WORKERS_MAX; w++)
+		if (w->awaits_jobs)
+			return true;
+	return false;
+}
+
+/* The answer is posted, because the caller may be in the middle of a log entry. */
+static void on_request_freed(struct ctl *c)
+{
+	assert(pool.unanswered);
+	pool.unanswered--;
+	if (!pool.unanswered && !c->closing && any_awaits_jobs())
+		ctl_post(c, answer_awaited_jobs, NULL);
 }
 
 static void start_calls(void);
@@ -208,6 +254,9 @@ static void deliver(struct worker *w, struct mu_view output, bool spent)
 		req->next = NULL;
 		req->filter_result =
 		    (struct mu_view){mu_arena_dup(&req->arena, output.data, output.len), output.len};
+		if (!req->on_free)
+			pool.unanswered++;
+		req->on_free = on_request_freed;
 		resume(pool.ctl, req);
 	}
 }
@@ -235,16 +284,29 @@ static void on_received(struct filter_process *process, struct mu_view message)
 	}
 }
 
-/* An idle worker, else one that can be started; NULL while any is making progress, or if all are taken. */
+static bool may_start_call(void)
+{
+	int64_t allowed = mu_conf_SlurmctldParameters_job_submit_processes(sch_config(pool.ctl->st));
+	int64_t running = 0;
+	int64_t now = ctl_mono_msec();
+
+	for (const struct worker *w = pool.worker; w < pool.worker + WORKERS_MAX; w++) {
+		if (!w->user)
+			continue;
+		if (w->awaits_jobs || now - w->started_msec < STALLED_MSEC)
+			return false;
+		running++;
+	}
+	return !allowed || running < allowed;
+}
+
+/* An idle worker, else one that can be started; NULL if all are taken. */
 static struct worker *available_worker(void)
 {
 	struct worker *idle = NULL, *unused = NULL;
 	const char *program = filter_program_name(sch_config(pool.ctl->st));
-	int64_t now = ctl_mono_msec();
 
 	for (struct worker *w = pool.worker; w < pool.worker + WORKERS_MAX; w++) {
-		if (w->user && now - w->started_msec < STALLED_MSEC)
-			return NULL;
 		if (!w->user && w->process.running && strcmp(w->process.program, program) != 0)
 			filter_process_stop(&w->process);
 		if (!idle && !w->user && w->process.running)
@@ -288,9 +350,11 @@ static void start_calls(void)
 {
 	struct user *u = pool.users;
 
-	while (u && u->running)
+	while (u && (u->running || !u->first))
 		u = u->next;
-	struct worker *w = u && !pool.ctl->closing ? available_worker() : NULL;
+	if (!u || pool.ctl->closing || !may_start_call())
+		return;
+	struct worker *w = available_worker();
 	if (w)
 		start_call(w, u);
 }
@@ -346,15 +410,19 @@ void ctl_filter_pool_add(struct ctl *c, struct ctl_req *req,
 	start_calls();
 }
 
-static void expire_waiting(int64_t before_msec)
+static void expire_waiting(int64_t now_msec)
 {
+	int64_t before_msec = now_msec - wait_limit_msec();
+
 	for (struct user **link = &pool.users, *u; (u = *link);) {
 		struct call *running = u->running ? u->first : NULL;
 
 		for (const struct call *call;
-		     (call = running ? running->next : u->first) && call->queued_msec < before_msec;)
-			turn_away(remove_call(u, running));
-		if (u->first) {
+		     (call = running ? running->next : u->first) && call->queued_msec < before_msec;) {
+			ask_for_repetition(remove_call(u, running));
+			u->kept_until_msec = now_msec + KEPT_TURN_MSEC;
+		}
+		if (u->first || now_msec < u->kept_until_msec) {
 			link = &u->next;
 		} else {
 			*link = u->next;
@@ -381,7 +449,7 @@ void ctl_filter_pool_housekeeping(struct ctl *c)
 		(void)filter_process_is_free(&w->process);
 	}
 	if (pool.users)
-		expire_waiting(now - wait_limit_msec());
+		expire_waiting(now);
 	start_calls();
 }
 
