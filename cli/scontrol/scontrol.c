@@ -481,7 +481,7 @@ static const struct verb {
 static const struct scontrol_absent absent[] = {
     {"abort", "stop the controller with its service manager"},
     {"getaddrs", "scontrol show node NAME shows a node's address"},
-    {"getent", "nodes take users and groups from their own name service"},
+    {"getent", "srun getent -s slurm passwd shows what nss_slurm tells a job"},
     {"gethost", "scontrol show node NAME shows a node's address"},
     {"checkpoint", "jobs are not checkpointed; requeue restarts a job from the beginning"},
 };

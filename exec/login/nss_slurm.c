@@ -1,14 +1,18 @@
-/* libnss_slurm.so.2: tells the processes of a job their own user and groups; see exec/common/identity.h.
+/* libnss_slurm.so.2: tells the processes of a job their user, groups and hosts; see exec/common/identity.h.
  * Any program may load it, also a set-user-ID one. So it uses only the C library, and reads no variable. */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <grp.h>
 #include <limits.h>
+#include <netdb.h>
 #include <nss.h>
 #include <pwd.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -96,6 +100,89 @@ static enum nss_status find_group(const char *name, const gid_t *id, struct grou
 		}
 	}
 	return finish(file, error, ret_errno);
+}
+
+/* All that a struct hostent points to. */
+struct host {
+	struct in6_addr address; /* large enough for either family */
+	char *addresses[2], *aliases[2];
+	char name[256], alias[256];
+};
+
+static size_t address_size(int family)
+{
+	return family == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
+}
+
+/* Reads the next host with an address of FAMILY. */
+static bool read_host(FILE *file, int family, struct host *ret)
+{
+	char *line = NULL, address[INET6_ADDRSTRLEN];
+	size_t capacity = 0;
+	bool found = false;
+
+	while (!found && getline(&line, &capacity, file) > 0) {
+		*ret = (struct host){0};
+		found = sscanf(line, "#host %45s %255s %255s", address, ret->name, ret->alias) >= 2 &&
+			inet_pton(family, address, &ret->address) == 1;
+	}
+	free(line);
+	return found;
+}
+
+/* Finds the host with NAME, or else with ADDRESS. */
+static enum nss_status find_host(const char *name, const void *address, int family, struct hostent *ret,
+				 char *buffer, size_t size, int *ret_errno, int *ret_h_errno)
+{
+	size_t padding = -(uintptr_t)buffer % _Alignof(struct host);
+
+	if (size < padding + sizeof(struct host)) {
+		*ret_h_errno = NETDB_INTERNAL;
+		return finish(NULL, ERANGE, ret_errno);
+	}
+	struct host *host = (void *)(buffer + padding);
+	FILE *file = open_identity();
+
+	while (file && read_host(file, family, host)) {
+		if (name && strcasecmp(name, host->name) != 0 &&
+		    (!host->alias[0] || strcasecmp(name, host->alias) != 0))
+			continue;
+		if (!name && memcmp(address, &host->address, address_size(family)) != 0)
+			continue;
+		host->addresses[0] = (char *)&host->address;
+		host->aliases[0] = host->alias[0] ? host->alias : NULL;
+		*ret = (struct hostent){.h_name = host->name,
+					.h_aliases = host->aliases,
+					.h_addrtype = family,
+					.h_length = (int)address_size(family),
+					.h_addr_list = host->addresses};
+		return finish(file, 0, ret_errno);
+	}
+	*ret_h_errno = HOST_NOT_FOUND;
+	return finish(file, ENOENT, ret_errno);
+}
+
+/* getaddrinfo(3) calls this once for each family. */
+enum nss_status _nss_slurm_gethostbyname2_r(const char *name, int family, struct hostent *ret, char *buffer,
+					    size_t size, int *ret_errno, int *ret_h_errno)
+{
+	return find_host(name, NULL, family, ret, buffer, size, ret_errno, ret_h_errno);
+}
+
+enum nss_status _nss_slurm_gethostbyname_r(const char *name, struct hostent *ret, char *buffer, size_t size,
+					   int *ret_errno, int *ret_h_errno)
+{
+	return find_host(name, NULL, AF_INET, ret, buffer, size, ret_errno, ret_h_errno);
+}
+
+enum nss_status _nss_slurm_gethostbyaddr_r(const void *address, socklen_t length, int family,
+					   struct hostent *ret, char *buffer, size_t size, int *ret_errno,
+					   int *ret_h_errno)
+{
+	if (length == address_size(family))
+		return find_host(NULL, address, family, ret, buffer, size, ret_errno, ret_h_errno);
+	*ret_h_errno = HOST_NOT_FOUND;
+	return finish(NULL, ENOENT, ret_errno);
 }
 
 enum nss_status _nss_slurm_getpwnam_r(const char *name, struct passwd *ret, char *buffer, size_t size,

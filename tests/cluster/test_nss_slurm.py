@@ -49,6 +49,24 @@ def test_nss_slurm(t):
 
 
 @test(sizes="ci full", prolog=False)
+def test_nss_slurm_hosts(t):
+    """A job can resolve those of its own nodes whose addresses were set at run time, on each of its nodes."""
+    c = t.cluster(controllers=1, nodes=2, settings={"DefMemPerCPU": "100", "LaunchParameters": "enable_nss_slurm"})
+    shutil.copy(os.environ["MUSTER_BUILD_PLAIN"] + "/exec/libnss_slurm.so.2", c.home)
+    c.run("scontrol", "update", "nodename=n2", "nodeaddr=127.0.0.1", "nodehostname=vm-2").ok()
+
+    def ask(nodes, *words):
+        script = "LD_LIBRARY_PATH=%s getent -A -s slurm %s | head -n 1" % (c.home, " ".join(words))
+        return [line.split() for line in c.run("srun", "-w", nodes, "sh", "-c", script, user=USER).ok().out.splitlines()]
+    for key in "n2", "VM-2", "127.0.0.1":
+        equal(ask("n1,n2", "hosts", key), 2 * [["127.0.0.1", "n2", "vm-2"]], "the host " + key)
+    equal(ask("n1,n2", "ahosts", "n2"), 2 * [["127.0.0.1", "STREAM", "n2"]], "the answer of getaddrinfo")
+    equal(ask("n1,n2", "hosts", "n1"), [], "a node with the address of the configuration")
+    equal(ask("n1", "hosts", "n2"), [], "a node of no job")
+    equal(ask("n2", "group", "| grep -c host"), [["0"]], "hosts among the groups")
+
+
+@test(sizes="ci full", prolog=False)
 def test_nss_slurm_without_cgroups(t):
     c = t.cluster(controllers=1, nodes=1, settings={"DefMemPerCPU": "100"})
     c.stop("n1")

@@ -1,13 +1,18 @@
 /* log/ctld/runtime/groups.c: see groups.h. */
 #include "log/ctld/runtime/groups.h"
 
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "proto/config/keys.h"
 #include "proto/schema/pb.h"
+#include "proto/value/hostlist.h"
+#include "proto/value/states.h"
 
 /* The arguments of "%.*s" for a field of passwd(5) or group(5). */
 #define FIELD(text) (int)strcspn(text, ":\n"), (text)
+
+enum { HOSTS_MAX = 1 << 20 };
 
 static int add_allowed_groups(void *names, const struct sch_key *key, const uint8_t *bytes, size_t len)
 {
@@ -84,8 +89,64 @@ static bool update_job(Mu__AttemptOrder *order, int64_t now_usec, struct mu_aren
 	return true;
 }
 
+static bool is_numeric_address(const char *text)
+{
+	struct in6_addr address;
+
+	return text && (inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1);
+}
+
+/* Adds a line for a node whose address a name server may not know; see exec/common/identity.h. */
+static void add_host(const Mu__NodeRow *node, struct mu_buf *text)
+{
+	const uint32_t transient = NODE_FLAG_CLOUD | NODE_FLAG_DYNAMIC_NORM | NODE_FLAG_DYNAMIC_FUTURE;
+
+	if (!node || !node->conf || !(node->set_addr || node->flags & transient))
+		return;
+	const char *addresses[] = {node->set_addr, node->addr, node->conf->addr};
+	const char *host = node->set_hostname ? node->set_hostname : node->conf->hostname;
+	bool has_alias = host && *host && !strpbrk(host, " \t\n:") && strcmp(host, node->name) != 0;
+
+	for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++) {
+		if (!is_numeric_address(addresses[i]))
+			continue;
+		mu_buf_printf(text, "#host %s %s %s\n", addresses[i], node->name, has_alias ? host : "");
+		return;
+	}
+}
+
+/* The nodes of a wide job ask one after another, so the lines of the last run are kept. */
+static void add_hosts(const struct sch_state *st, const Mu__AttemptOrder *order, struct mu_buf *text)
+{
+	static struct {
+		uint32_t job, attempt;
+		int64_t start_usec;
+		struct mu_buf lines;
+	} last;
+
+	if (last.job != order->job || last.attempt != order->attempt ||
+	    last.start_usec != order->start_usec) {
+		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+		char **names = NULL;
+		size_t count = 0;
+
+		last.job = order->job;
+		last.attempt = order->attempt;
+		last.start_usec = order->start_usec;
+		mu_buf_reset(&last.lines);
+		if (!order->node_list ||
+		    mu_hostlist_expand(order->node_list, HOSTS_MAX, &arena, &names, &count, NULL))
+			return;
+		for (size_t i = 0; i < count; i++)
+			add_host(sch_node(st, names[i]), &last.lines);
+	}
+	if (last.lines.len)
+		mu_buf_add(text, last.lines.data, last.lines.len);
+}
+
 /* Sets ORDER->identity. False if the job must wait for the names of its groups. */
-static bool add_identity(Mu__AttemptOrder *order, int64_t now_usec, struct mu_arena *arena)
+static bool add_identity(const struct sch_state *st, Mu__AttemptOrder *order, int64_t now_usec,
+			 struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	struct user_record user;
@@ -102,6 +163,7 @@ static bool add_identity(Mu__AttemptOrder *order, int64_t now_usec, struct mu_ar
 			mu_buf_printf(&text, "%.*s:x:%u:%.*s\n", FIELD(name), order->groups[i],
 				      FIELD(user.name));
 	}
+	add_hosts(st, order, &text);
 	order->has_identity = true;
 	order->identity = (ProtobufCBinaryData){text.len, mu_arena_dup(arena, text.data, text.len)};
 	return !is_pending ||
@@ -125,7 +187,7 @@ bool ctl_groups_update_jobs(const struct sch_state *st, int64_t now_usec, Mu__Or
 		    order->user && mu_conf_LaunchParameters_enable_nss_slurm(sch_config(st));
 
 		if (update_job(order, now_usec, arena) &&
-		    (!needs_identity || add_identity(order, now_usec, arena)))
+		    (!needs_identity || add_identity(st, order, now_usec, arena)))
 			continue;
 		order->has_wait_nodes = order->wait_nodes = true;
 		mu_buf_add(&waiting, &order->job, sizeof order->job);
