@@ -23,8 +23,8 @@
 #include "sched/record/job_transitions.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
+#include "sched/job/evolve_update.h"
 #include "sched/job/het.h"
-#include "sched/job/next_run.h"
 #include "sched/job/resolve.h"
 #include "sched/job/shrink.h"
 #include "sched/job/state_changes.h"
@@ -250,13 +250,13 @@ void sch__job_over(struct sch_ev *ev, struct sch_job *j)
 		sch__job_wait_again(ev, j);
 		if (by_code)
 			j->end_state = JOB_REQUEUED;
-		sch__next_run_settle(ev, j, limit_sec);
+		sch__job_settle_next_run(ev, j, limit_sec);
 		return;
 	}
 	sch__cron_disable(ev, j);
 	sch__reason(st, j, end_reason(j), sch__text(j->run->end_detail));
 	sch__job_set_state(ev, j, j->end_state);
-	sch__next_run_settle(ev, j, j->time_limit_sec);
+	sch__job_settle_next_run(ev, j, j->time_limit_sec);
 	sch__errands_add(ev, j, sch__mail_array_ended(ev, j));
 	nodes_completing(st, j);
 	count_end(st, j->state);

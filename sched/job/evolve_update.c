@@ -8,6 +8,7 @@
 #include "proto/layout/request.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
+#include "sched/fault/end_record.h"
 #include "sched/fault/resume.h"
 #include "sched/job/service_request.h"
 #include "sched/policy/qos_choice.h"
@@ -714,7 +715,8 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	}
 }
 
-void sch__leave_head_of_queue(struct sch_ev *ev, const struct sch_job *j)
+/* The place at the head of the queue is for the request that a node interrupted, not for a new one. */
+static void leave_head_of_queue(struct sch_ev *ev, const struct sch_job *j)
 {
 	sch__resume_give_up(ev->st, j);
 	for (uint32_t k = 0; k < sch__het_size(j) && sch__since(ev->st, SCH_LEVEL_RESUME); k++) {
@@ -790,6 +792,79 @@ static void update_next_run(struct sch_ev *ev, struct sch_job *j, struct change 
 	j->special_exit = j->special_exit && !j->priority;
 }
 
+/* A reservation that only the next run names does not know of it, and may have been deleted. */
+static void hold_if_reservation_is_gone(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec)
+{
+	struct sch_resv_asker who;
+	struct mu_err err = {0};
+
+	sch__resv_asker(j, &who);
+	if (sch__resv_check(st, spec->reservation, &who, &err) != MU_ERESERVATION)
+		return;
+	spec->reservation = NULL;
+	sch__job_swap_spec(st, j, spec);
+	sch__job_hold(st, j, true, REASON_ReservationDeleted, NULL);
+}
+
+static void take_request(struct sch_ev *ev, struct sch_job *j, const struct sch_job *next,
+			 int64_t last_limit_sec)
+{
+	struct sch_state *st = ev->st;
+	const Mu__JobSpec *old = sch__spec_open(j->spec, ev->arena);
+	Mu__JobSpec *spec = sch__spec_open(next->spec, ev->arena);
+	/* The requeue may have changed the limit, as for --time-left. That stands unless an update has done so too. */
+	int64_t requeue_limit_sec = j->time_limit_sec;
+	bool has_new_limit =
+	    next->time_limit_sec != last_limit_sec || spec->time_limit_sec != old->time_limit_sec;
+	bool has_new_dependency = sch__rare(next)->depend || !sch__same(spec->dependency, old->dependency);
+
+	sch__queue_out(st, j);
+	sch__due_clear(st, j);
+	sch__depend_index(st, j, false);
+	sch__name_index(st, j, false);
+	sch__job_part_refs(st, j, -1);
+	sch__job_copy_request(st, j, next);
+	if (!has_new_limit)
+		j->time_limit_sec = requeue_limit_sec;
+	sch__job_set_time_bounds(st, j, spec);
+	sch__job_set_wishes(st, j, spec);
+	hold_if_reservation_is_gone(st, j, spec);
+	sch__job_part_refs(st, j, 1);
+	sch__name_index(st, j, true);
+	if (has_new_dependency)
+		sch__depend_adopt(ev, j, spec, sch__rare(next)->depend);
+	j->priority = sch__job_priority_again(st, j, spec);
+	if (next->eligible_usec > ev->now)
+		sch__set_eligible(st, j, next->eligible_usec);
+	else if (next->eligible_usec && j->priority)
+		sch__set_eligible(st, j, ev->now);
+	if (j->priority && (next->eligible_usec || has_new_dependency))
+		sch__waiting_reason(ev, j);
+	sch__queue_in(st, j);
+	sch__due_set(st, j);
+}
+
+void sch__job_settle_next_run(struct sch_ev *ev, struct sch_job *j, int64_t last_limit_sec)
+{
+	struct sch_job *next = j->run->next;
+	uint64_t name_key = j->name_key;
+
+	if (!next)
+		return;
+	j->run->next = NULL;
+	sch__named_part_refs(ev->st, next, -1);
+	if (j->state == JOB_PENDING) {
+		if (next->shape != j->shape || next->time_limit_sec > last_limit_sec ||
+		    next->eligible_usec > ev->now)
+			leave_head_of_queue(ev, j);
+		take_request(ev, j, next, last_limit_sec);
+		if (j->name_key != name_key)
+			sch__depend_renamed(ev, j, name_key);
+		sch__depend_kill(ev, j);
+	}
+	sch__job_free(ev->st, next);
+}
+
 /* Gives running J the spec of C, with its licenses and its reservation. */
 static void exchange_holdings(struct sch_state *st, struct sch_job *j, const struct change *c)
 {
@@ -828,7 +903,7 @@ static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 	note_granted_limit(ev, j, c);
 	if (j->state == JOB_PENDING) {
 		if ((c->resolved || c->spec.has_begin_usec) && !ev->author->operator_)
-			sch__leave_head_of_queue(ev, j);
+			leave_head_of_queue(ev, j);
 		update_waiting(ev, j, c);
 		return;
 	}

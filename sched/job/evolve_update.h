@@ -11,7 +11,7 @@ void sch__job_swap_spec(struct sch_state *st, struct sch_job *j, const Mu__JobSp
 bool sch__job_update_slice(struct sch_ev *ev, Mu__WorkRow *row);
 /* For an update of an array that is not applied yet: see sch__request_refusals. */
 size_t sch__job_update_refusals(struct sch_ev *ev, Mu__JobVerdict ***ret);
-/* The place at the head of the queue is for the request that a node interrupted, not for a new one. */
-void sch__leave_head_of_queue(struct sch_ev *ev, const struct sch_job *j);
+/* J has just left COMPLETING, with a run that had LAST_LIMIT_SEC. If it is pending, it takes the request of next_run.h. */
+void sch__job_settle_next_run(struct sch_ev *ev, struct sch_job *j, int64_t last_limit_sec);
 
 #endif

@@ -19,7 +19,7 @@ struct sch_job sch__next_run_view(const struct sch_job *j);
 struct sch_job *sch__next_run_open(struct sch_state *st, struct sch_job *j);
 void sch__next_run_close(struct sch_state *st, struct sch_job *j);
 
-/* J has just left COMPLETING, with a run that had LAST_LIMIT_SEC. If it is pending, it takes the changed request. */
-void sch__next_run_settle(struct sch_ev *ev, struct sch_job *j, int64_t last_limit_sec);
+/* Gives TO all that an update can change, but not what sch_job_rare derives from the spec. Changes no index. */
+void sch__job_copy_request(struct sch_state *st, struct sch_job *to, const struct sch_job *from);
 
 #endif
