@@ -28,7 +28,7 @@ proto_lib = static_library('mu_proto', schema_src, files(
     'config/conf_fields.c', 'config/cpu_bind.c', 'config/imex.c', 'config/jobcomp.c', 'config/line_keys.c', 'config/node_figures.c',
     'config/submit_plugins.c', 'config/conf_yaml.c', 'config/topology.c', 'config/node_topology.c',
     'layout/bind.c', 'layout/distribution_name.c', 'layout/layout.c', 'layout/near.c',
-    'layout/job_env.c', 'layout/released_request.c', 'layout/request.c', 'layout/gres_totals.c', 'layout/step_cpus.c', 'layout/step_gres.c',
+    'layout/job_env.c', 'layout/released_request.c', 'layout/request.c', 'layout/gres_totals.c', 'layout/step_cpus.c', 'layout/step_gres.c', 'layout/step_memory.c',
   ),
   dependencies: [base_dep, pb_dep, yaml_dep], include_directories: root_inc)
 proto_dep = declare_dependency(link_with: proto_lib, dependencies: [base_dep, pb_dep])

@@ -583,7 +583,11 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 				 .pack = mu_layout_packs(conf->select),
 				 .put = cli_export_variable};
 
-	unsetenv("SLURM_JOB_SEGMENT_SIZE"); /* that of a surrounding job */
+	/* What a surrounding job asked for must not size this job's steps. */
+	unsetenv("SLURM_JOB_SEGMENT_SIZE");
+	unsetenv("SLURM_MEM_PER_NODE");
+	unsetenv("SLURM_MEM_PER_CPU");
+	unsetenv("SLURM_MEM_PER_GPU");
 	mu_job_variables(&job, &env, &c->arena);
 	if (conf->home)
 		setenv("SLURM_WORKING_CLUSTER",

@@ -646,6 +646,7 @@ static struct agent_placing new_placing(const struct agent *a, const struct agen
 	    .arena = arena,
 	    .overlap = ask->overlap,
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
+	    .counts_memory = strcasestr(mu_conf_SelectTypeParameters(a->live), "memory") != NULL,
 	    .exact = ask->exact || ask->exclusive || ask->has_cpus_per_task,
 	    .node_tasks_max = (uint32_t)mu_conf_MaxTasksPerNode(a->live),
 	    .steps_max = (uint32_t)mu_conf_MaxStepCount(a->live)};

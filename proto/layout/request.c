@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/layout/gres_totals.h"
+#include "proto/layout/step_memory.h"
 #include "proto/value/hostlist.h"
 
 enum { NAMED_NODES_MAX = 1 << 20 };
@@ -350,7 +351,11 @@ void mu_job_gres(const Mu__JobRow *job, bool allocated, struct mu_arena *arena, 
 int mu_step_counts(const Mu__JobSpec *spec, enum mu_step_source tasks, enum mu_step_source nodes,
 		   Mu__StepAsk *ask, struct mu_err *err)
 {
-	bool own_nodes = nodes == MU_STEP_OWN, named = !own_nodes && ask->n_nodes_required;
+	bool own_nodes = nodes == MU_STEP_OWN;
+	/* --nodelist does not lower the job's number of nodes, unless it places each task. */
+	bool keeps_job_nodes =
+	    nodes == MU_STEP_FROM_JOB && !ask->n_host && spec->nodes_min > ask->n_nodes_required;
+	bool named = !own_nodes && ask->n_nodes_required && !keeps_job_nodes;
 	uint32_t count = named ? (uint32_t)ask->n_nodes_required : MAX(spec->nodes_min, 1);
 
 	if (ask->n_host && ask->n_nodes_required && spec->has_ntasks)
@@ -394,9 +399,11 @@ struct mu_request mu_step_request(const Mu__StepAsk *ask, const Mu__AttemptOrder
 		r.cpus_per_gpu = spec->cpus_per_gpu;
 	if (!ask->inherit_request || mu_step_has_own_memory(ask))
 		return r;
-	if (spec->has_mem_gpu_mib)
-		r.mem_gpu_mib = spec->mem_gpu_mib;
-	else if (exact && (spec->batch || spec->has_mem_cpu_mib))
-		r.mem_cpu_mib = job->mem_cpu_mib;
+	struct mu_step_memory inherited = mu_step_memory_inherited(ask, job);
+
+	r.mem_node_mib = inherited.node_mib;
+	r.mem_gpu_mib = inherited.gpu_mib;
+	if (exact)
+		r.mem_cpu_mib = inherited.cpu_mib;
 	return r;
 }

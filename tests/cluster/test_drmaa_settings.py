@@ -41,7 +41,7 @@ def test_drmaa_shell_lines_and_patterns(t):
     commands = {("echo a b",): "a b\n", ('"%s" x' % program, "y"): "ran x y\n", ("echo a\n", "$(id)  ';"): "a $(id)  ';\n",
                 ("A=1; [[ $A ]] && echo $A | tr 1 2",): "2\n", ("for i in 1 2\ndo echo $i\ndone",): "1\n2\n",
                 ("source", program, "z"): "ran z\n", ("$PWD/my*",): "ran \n", (program,): "ran \n", ("my tool", "p"): "ran p\n",
-                ("echo ${SLURM_PRIO_PROCESS:+a}${SLURM_SUBMIT_HOST:+b}${SLURM_SUBMIT_DIR:+c}${SLURM_UMASK:+d}",): "abcd\n"}
+                ("echo ${SLURM_PRIO_PROCESS:+a}${SLURM_SUBMIT_HOST:+b}${SLURM_SUBMIT_DIR:+c}",): "abc\n"}
     jobs = {words: run(s, *words, outputPath=":p.%j.out", jobEnvironment={"PATH": "/usr/bin:" + c.home}) for words in commands}
     equal(outcome(s.wait(run(s, "true; exit 7"), FOREVER)), ("exited", 7, "FAILED"), "the end of a line")
     equal(outcome(s.wait(run(s, "sh -c 'kill -USR1 $$'"), FOREVER))[0], "SIGUSR1", "the signal of a line")

@@ -90,7 +90,8 @@ static void look(const struct agent_placing *p, uint32_t node, struct mu_bits *r
 		mu_bits_parse(&taken, h.cpu_list ? h.cpu_list : "", EXE_CPUS_MAX);
 		mu_bits_andnot(ret_free, &taken);
 		mu_bits_free(&taken);
-		*ret_mem_used += h.mem_mib;
+		if (p->counts_memory)
+			*ret_mem_used += h.mem_mib;
 	}
 }
 
@@ -362,8 +363,10 @@ static void look_at(const struct agent_placing *p, uint32_t node, struct room *r
 {
 	const Mu__AllocNode *n = p->t->order->alloc[node];
 	struct mu_bits all = {0}, free = {0};
-	struct mu_request one_task = mu_step_request(p->ask, p->t->order, false, 1, 0);
+	struct mu_request one_task = mu_step_request(p->ask, p->t->order, p->exact, 1, 0);
 	uint64_t used, mem = mu_request_mem_mib(&one_task, cpus_each(p));
+	if (!mu_step_has_own_memory(p->ask) && mem > n->mem_mib)
+		mem = n->mem_mib;
 	mu_bits_parse(&all, n->cpu_list ? n->cpu_list : "", EXE_CPUS_MAX);
 	look(p, node, &free, &used);
 	r->all = mu_step_cpus_usable(n, &all, p->threads);

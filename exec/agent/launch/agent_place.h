@@ -10,6 +10,7 @@ struct agent_placing {
 	struct mu_arena *arena;
 	bool exact, overlap, busy; /* busy: waiting may help */
 	bool pack;		   /* CR_Pack_Nodes */
+	bool counts_memory;	   /* memory is a consumable resource, so steps hold theirs */
 	uint32_t tasks, node_tasks_max, steps_max;
 	uint32_t first_node,
 	    next_node;	       /* where the search for nodes begins: this step's, and the next one's */

@@ -179,7 +179,8 @@ static void fill_words(struct exe_env_words *w, const Mu__AttemptOrder *o, const
 	if (o->spec->work_dir.len)
 		w->submit_dir = mu_arena_printf(arena, "%.*s", (int)o->spec->work_dir.len,
 						(char *)o->spec->work_dir.data);
-	w->umask = mu_arena_printf(arena, "%04o", o->spec->has_umask ? o->spec->umask : 022);
+	if (step)
+		w->umask = mu_arena_printf(arena, "%04o", step->umask);
 	if (o->has_array_task)
 		fill_array(w, o);
 	if (o->here) {
@@ -401,6 +402,12 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 		drop_shares(&l);
 	/* What a surrounding job asked for must not size this job's steps. */
 	drop(&l, "SLURM_JOB_SEGMENT_SIZE");
+	if (!step) {
+		drop(&l, "SLURM_MEM_PER_NODE");
+		drop(&l, "SLURM_MEM_PER_CPU");
+		drop(&l, "SLURM_MEM_PER_GPU");
+		drop(&l, "SLURM_UMASK"); /* It would override the script's umask in the jobs that it submits. */
+	}
 	if (!step && lookup(&l, "SLURM_CPUS_PER_TASK"))
 		put_U(&l, "SLURM_CPUS_PER_TASK", o->cpus_per_task ? o->cpus_per_task : 1);
 	struct mu_job_env job = {.of = step ? MU_ENV_STEP : MU_ENV_BATCH,
