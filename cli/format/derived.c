@@ -400,3 +400,23 @@ void cli_nodes_derive(struct cli *c, Mu__NodeRow **nodes, size_t count, bool det
 	if (busy)
 		derive_owners(c, &by_name, count == 1 ? nodes[0] : NULL);
 }
+
+void cli_job_omit_released_nodes(Mu__JobRow *j, struct mu_arena *arena)
+{
+	if (j->state != JOB_COMPLETING)
+		return;
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	const char **names = mu_arena_alloc(arena, (j->n_alloc + 1) * sizeof *names);
+	uint32_t count = 0;
+
+	for (size_t i = 0; i < j->n_alloc; i++) {
+		if (j->alloc[i]->released || !j->alloc[i]->node)
+			continue;
+		names[count++] = j->alloc[i]->node;
+	}
+	if (!count || count == j->n_alloc)
+		return;
+	mu_hostlist_fold(names, count, &list);
+	j->node_list = mu_arena_strdup(arena, (char *)list.data);
+	j->node_count = count;
+}

@@ -29,6 +29,9 @@ struct cli_gpu_defaults {
 struct cli_gpu_defaults cli_gpu_defaults(struct cli *c);
 void cli_job_derive_gpu_defaults(Mu__JobRow *job, const struct cli_gpu_defaults *defaults);
 
+/* A completing job shows only the nodes that it has not yet returned. */
+void cli_job_omit_released_nodes(Mu__JobRow *job, struct mu_arena *arena);
+
 /* NodeRow.reservation and, with DETAILS, NodeRow.owner and the lists of TRES. */
 void cli_nodes_derive(struct cli *c, Mu__NodeRow **nodes, size_t count, bool details);
 

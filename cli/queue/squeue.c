@@ -231,6 +231,8 @@ static int compare_lines(const void *va, const void *vb)
 	}
 	if (a->family != b->family)
 		return a->family < b->family ? -1 : 1;
+	if (q->ids == 1 && !q->by_task && !q->id->has_task && (a->job == q->id->job) != (b->job == q->id->job))
+		return a->job == q->id->job ? -1 : 1;
 	if (a->task != b->task)
 		return a->task < b->task ? -1 : 1;
 	if (a->job != b->job)
@@ -278,6 +280,17 @@ static bool run_time_wanted(const struct squeue *q, const Mu__JobRow *j)
 	return j->state != JOB_PENDING && j->start_usec && sec > q->over_sec && sec < q->under_sec;
 }
 
+/* The controller has filtered by all nodes that a completing job had. */
+static bool holds_wanted_node(const struct squeue *q, const Mu__JobRow *j)
+{
+	if (!q->query.n_node || !j->n_alloc)
+		return true;
+	for (size_t i = 0; i < j->n_alloc; i++)
+		if (!j->alloc[i]->released && mu_is_among(q->query.node, q->query.n_node, j->alloc[i]->node))
+			return true;
+	return false;
+}
+
 static bool wanted(const struct squeue *q, const Mu__JobRow *j)
 {
 	const Mu__JobSpec *s = cli_job_spec(j);
@@ -297,6 +310,8 @@ static bool wanted(const struct squeue *q, const Mu__JobRow *j)
 	if (q->reservation && !cli_in_list(q->reservation, s->reservation) && !cli_in_list(q->reservation, j->reservation))
 		return false;
 	if (j->state == JOB_RUNNING && (j->stopped ? q->hide_stopped : q->hide_unstopped && cli_job_state(j) == JOB_RUNNING))
+		return false;
+	if (j->state == JOB_COMPLETING && !holds_wanted_node(q, j))
 		return false;
 	if (q->not_mine && j->uid == cli_uid())
 		return false;
@@ -406,25 +421,6 @@ static void list_job(void *arg, const Mu__JobRow *j)
 	}
 }
 
-/* squeue(1), %N and %D: a completing job shows only the nodes that it has not yet returned. */
-static void omit_released_nodes(Mu__JobRow *j, struct mu_arena *arena)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
-	const char **names = mu_arena_alloc(arena, (j->n_alloc + 1) * sizeof *names);
-	uint32_t count = 0;
-
-	for (size_t i = 0; i < j->n_alloc; i++) {
-		if (j->alloc[i]->released || !j->alloc[i]->node)
-			continue;
-		names[count++] = j->alloc[i]->node;
-	}
-	if (!count || count == j->n_alloc)
-		return;
-	mu_hostlist_fold(names, count, &list);
-	j->node_list = mu_arena_strdup(arena, (char *)list.data);
-	j->node_count = count;
-}
-
 /* One row becomes its lines at once: of thousands of jobs their lines are kept, not the unpacked rows. */
 static void list_row(void *arg, struct mu_view row)
 {
@@ -441,8 +437,7 @@ static void list_row(void *arg, struct mu_view row)
 	j = cli_job_named(&l->scratch, j, q->id, q->ids);
 	if (!j || !wanted(q, j))
 		return;
-	if (j->state == JOB_COMPLETING)
-		omit_released_nodes(j, &l->scratch);
+	cli_job_omit_released_nodes(j, &l->scratch);
 	if (q->smallest_nodes.count)
 		cli_job_derive_memory(j, &q->smallest_nodes);
 	cli_job_derive_gpu_defaults(j, &q->gpu_defaults);

@@ -1,6 +1,8 @@
 /* cli/scontrol/show_job.c: see show_job.h. The record follows from proto/value/job_fields.def. */
 #include "cli/scontrol/show_job.h"
 
+#include <string.h>
+
 #include "cli/client/message.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
@@ -148,6 +150,20 @@ static int unknown_job(const struct scontrol *s)
 	return 1;
 }
 
+/* One task of an array has the array's ID. Its script reads the first record, which must be its own. */
+static void put_own_record_first(const struct cli_job_id *id, Mu__JobRow **rows, size_t count)
+{
+	for (size_t i = 1; i < count && !id->has_task; i++) {
+		Mu__JobRow *own = rows[i];
+
+		if (own->id != id->job)
+			continue;
+		memmove((void *)(rows + 1), (void *)rows, i * sizeof(void *));
+		rows[0] = own;
+		return;
+	}
+}
+
 int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 {
 	struct mu_err err = {0};
@@ -174,6 +190,8 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 		return 1;
 	}
 	scontrol_say_loaded(s, n);
+	if (ids == 1)
+		put_own_record_first(id, rows, n);
 	if (s->json)
 		return cli_model_jobs(s->cli, rows, n);
 	if (ids == 1 && n == 1 && !s->cli->at && is_removed_task(id, rows[0])) {
@@ -186,6 +204,7 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	for (size_t i = 0; i < n; i++) {
 		if (!tracked_tres && (has_gres(rows[i]) || cli_job_counted_licenses(rows[i])))
 			tracked_tres = cli_tracked_tres(s->cli);
+		cli_job_omit_released_nodes(rows[i], &s->cli->arena);
 		show_job(s, rows[i], tracked_tres);
 	}
 	if (!n && !ids && !s->cli->quiet)
