@@ -12,6 +12,7 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "exec/common/oom_score.h"
@@ -206,6 +207,30 @@ static int open_input(struct shep_step *s, struct shep_task *t, struct task_file
 	return f->in < 0 ? mu_fail(err, MU_EIO, "/dev/null: %s", strerror(errno)) : 0;
 }
 
+/* Like make_pipe for output, but the task sees a terminal, to which the C library writes each line at once. */
+static bool make_output_terminal(const Mu__StepOrder *o, int *ret_task, int *ret_here)
+{
+	int here = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK), task = -1;
+	struct termios mode;
+	char name[64];
+
+	if (here >= 0 && !unlockpt(here) && !ptsname_r(here, name, sizeof name))
+		task = open(name, O_RDWR | O_NOCTTY | O_CLOEXEC);
+	if (task >= 0 && !tcgetattr(task, &mode)) {
+		cfmakeraw(&mode);
+		if (!tcsetattr(task, TCSANOW, &mode) && (getuid() != 0 || !fchown(task, o->uid, (gid_t)-1))) {
+			*ret_task = task;
+			*ret_here = here;
+			return true;
+		}
+	}
+	if (task >= 0)
+		close(task);
+	if (here >= 0)
+		close(here);
+	return false;
+}
+
 /* One output: its own file, the stream, or nothing. */
 static int open_one(struct shep_step *s, struct shep_task *t, const char *what,
 		    const ProtobufCBinaryData *pattern, struct shep_flow *flow, char path[4096], int *ret_fd,
@@ -216,6 +241,11 @@ static int open_one(struct shep_step *s, struct shep_task *t, const char *what,
 		exe_pattern_path(s->order, t->number, pattern, path);
 		return open_output(s, t, what, pattern, path, ret_fd, err);
 	}
+	/* A launcher's step, which holds nothing, may carry a tunnel. A node without terminals left gives a pipe too. */
+	bool is_launcher = s->order->overlap && !s->order->gres_counted;
+	bool wants_terminal = s->srun_there && s->order->unbuffered && flow == &t->out && !is_launcher;
+	if (wants_terminal && make_output_terminal(s->order, ret_fd, &flow->fd))
+		return 0;
 	if (s->srun_there)
 		return make_pipe(s->order, true, ret_fd, &flow->fd, err);
 	*ret_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -388,6 +418,12 @@ static int exec_along_path(struct shep_plan *p)
 	char full[4096];
 	int worst = ENOENT;
 	if (strchr(name, '/')) {
+		/* As in Slurm, a script that is called as ./NAME can still find itself by $0 after a cd. */
+		size_t dir_len = name[0] == '.' && getcwd(full, sizeof full) ? strlen(full) : 0;
+		if (dir_len && dir_len + strlen(name) + 1 < sizeof full) {
+			snprintf(full + dir_len, sizeof full - dir_len, "/%s", name);
+			execve(full, p->argv, p->env);
+		}
 		execve(name, p->argv, p->env);
 		return errno;
 	}
@@ -465,13 +501,27 @@ static void child_bind_memory(const struct shep_step *s, size_t index)
 			s->task[index].number, index, getpid(), nodes, failed ? "set FAILED" : "set");
 }
 
-/* The submitter's TMPDIR need not be there on a node. */
+/* Creates PATH if it is missing. False, after a message, if the task could not create files in it. */
+static bool prepare_tmpdir(const char *path)
+{
+	struct stat st;
+
+	if ((mkdir(path, 0700) && errno != EEXIST) || stat(path, &st))
+		dprintf(2, "slurmstepd: error: Unable to create TMPDIR [%s]: %s\n", path, strerror(errno));
+	else if (!S_ISDIR(st.st_mode))
+		dprintf(2, "slurmstepd: error: TMPDIR [%s] is not a directory\n", path);
+	else if (access(path, W_OK | X_OK))
+		dprintf(2, "slurmstepd: error: TMPDIR [%s] is not writeable\n", path);
+	else
+		return true;
+	return false;
+}
+
+/* The submitter's TMPDIR need not be usable on a node. */
 static void make_tmpdir(struct shep_plan *p)
 {
 	for (char **e = p->env; *e; e++)
-		if (strncmp(*e, "TMPDIR=/", 8) == 0 && mkdir(*e + 7, 0700) && errno != EEXIST) {
-			dprintf(2, "slurmstepd: error: Unable to create TMPDIR [%s]: %s\n", *e + 7,
-				strerror(errno));
+		if (strncmp(*e, "TMPDIR=", 7) == 0 && !prepare_tmpdir(*e + 7)) {
 			dprintf(2, "slurmstepd: error: Setting TMPDIR to /tmp\n");
 			*e = "TMPDIR=/tmp";
 		}
@@ -571,7 +621,7 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 	shep_libpmi_replace_missing(s, p->env);
 	int error = exec_along_path(p);
 	exec_failure_report(p->argv[0], error);
-	_exit(error == ENOENT || error == EACCES ? error : 126);
+	_exit(error == ENOENT || error == EACCES || error == ENOEXEC ? error : 126);
 }
 
 /* ---- starting ---- */
