@@ -227,6 +227,17 @@ static bool says_no(const char *value)
 	       strcasecmp(value, "f") == 0;
 }
 
+/* Slurm's job options are switched on only by these values of a variable: none, yes, or a number other than 0. */
+static bool says_yes(unsigned command, const struct mu_option *option, const char *value)
+{
+	bool is_job_option = (command & MU_SUBMITTERS) && !strstr(option->env, "PYXIS_");
+	char *end = NULL;
+
+	if (!is_job_option)
+		return !says_no(value);
+	return !*value || strcasecmp(value, "yes") == 0 || (strtol(value, &end, 10) != 0 && !*end);
+}
+
 /* PREFIX_WAIT4SWITCH has the time that belongs to the count in PREFIX_REQ_SWITCH. */
 static const char *with_switch_wait(const char *name, const char *count, const char *(*get)(const char *name),
 				    struct mu_arena *arena)
@@ -256,7 +267,7 @@ void cli_args_environment(struct cli_args *args, unsigned command, const char *(
 			if (o->id == OPT_switches)
 				value = with_switch_wait(name, value, get, arena);
 			if (o->arg == MU_ARG_NONE || (o->id == OPT_requeue && strcasecmp(value, "expedite") != 0)) {
-				if (!says_no(value))
+				if (says_yes(command, o, value))
 					add(args, o, o->id == OPT_verbose ? value : NULL, CLI_ENVIRONMENT,
 					    arena);
 			} else if (*value || o->arg == MU_ARG_MAYBE) {

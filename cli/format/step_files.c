@@ -22,17 +22,17 @@ static bool is_file(ProtobufCBinaryData name)
 	return text[strspn(text, "0123456789")] && strcmp(text, "all") != 0 && strcmp(text, "none") != 0;
 }
 
-void cli_step_files_record(const Mu__JobSpec *spec, ProtobufCBinaryData work_dir, Mu__StepRequest *request)
+void cli_step_files_record(const Mu__StepAsk *ask, Mu__StepRequest *request)
 {
-	if (work_dir.len + spec->std_in.len + spec->std_out.len + spec->std_err.len > NAMES_BYTES_MAX)
+	if (ask->work_dir.len + ask->std_in.len + ask->std_out.len + ask->std_err.len > NAMES_BYTES_MAX)
 		return;
-	request->std_in = spec->std_in;
-	request->std_out = spec->std_out;
-	request->std_err = spec->std_err;
-	request->work_dir = work_dir;
-	request->has_std_in = is_file(spec->std_in);
-	request->has_std_out = is_file(spec->std_out);
-	request->has_std_err = is_file(spec->std_err);
+	request->std_in = ask->std_in;
+	request->std_out = ask->std_out;
+	request->std_err = ask->std_err;
+	request->work_dir = ask->work_dir;
+	request->has_std_in = is_file(ask->std_in);
+	request->has_std_out = is_file(ask->std_out);
+	request->has_std_err = is_file(ask->std_err);
 	request->has_work_dir = request->has_std_in || request->has_std_out || request->has_std_err;
 }
 

@@ -4,9 +4,10 @@
 
 #include "proto/base/buf.h"
 #include "proto/schema/rows.pb-c.h"
+#include "proto/schema/wire.pb-c.h"
 
-/* Records the files of SPEC in REQUEST, which borrows them. */
-void cli_step_files_record(const Mu__JobSpec *spec, ProtobufCBinaryData work_dir, Mu__StepRequest *request);
+/* Records the files of ASK in REQUEST, which borrows them. */
+void cli_step_files_record(const Mu__StepAsk *ask, Mu__StepRequest *request);
 
 /* These append nothing if STEP has no file for FD, which is 0 to 2. The files of a batch step are its job's. */
 void cli_step_file_pattern(const Mu__StepRow *step, int fd, struct mu_buf *out);

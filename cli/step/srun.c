@@ -31,15 +31,18 @@
 #include "cli/submit/environment.h"
 #include "cli/submit/nearest_request.h"
 #include "cli/submit/option_check.h"
+#include "cli/submit/option_values.h"
 #include "cli/submit/refusal.h"
 #include "cli/step/sbcast.h"
 #include "cli/submit/host_file.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/step_request.h"
+#include "cli/submit/submitter.h"
 #include "cli/submit/x11.h"
 #include "cli/submit/srun_image.h"
 #include "proto/base/map.h"
 #include "proto/base/text_file.h"
+#include "proto/layout/layout.h"
 #include "proto/layout/request.h"
 #include "proto/schema/bytes.h"
 #include "proto/value/export_mask.h"
@@ -59,22 +62,16 @@ enum {
 
 extern char **environ;
 
-/* A job tells "plane=4" in two variables. */
-static void join_plane(struct cli_args *args, struct mu_arena *arena)
+/* Such a step starts programs of its own, as a batch script does. */
+static bool is_launcher(const struct cli_args *args)
 {
-	const char *size = getenv("SLURM_DIST_PLANESIZE");
-
-	for (size_t i = 0; size && i < args->count; i++)
-		if (args->given[i].option->id == OPT_distribution &&
-		    strcasecmp(args->given[i].value, "plane") == 0)
-			args->given[i].value = mu_arena_printf(arena, "plane=%s", size);
+	return cli_args_has(args, OPT_external_launcher) || cli_args_has(args, OPT_interactive_step);
 }
 
 /* Such a step has all that the job holds on its nodes. */
 static bool has_whole_job(const struct cli_args *args)
 {
-	return cli_args_has(args, OPT_external_launcher) || cli_args_has(args, OPT_interactive_step) ||
-	       cli_args_has(args, OPT_whole);
+	return is_launcher(args) || cli_args_has(args, OPT_whole);
 }
 
 /* No job sets SLURM_STEP_GRES or SLURM_GRES, so they are the user's default for the --gres of a step. */
@@ -84,8 +81,7 @@ static int default_step_gres(struct cli_args *args, struct mu_arena *arena, stru
 
 	if (!gres || !*gres)
 		gres = cli_args_value(args, OPT_gres);
-	if (!gres || !*gres || srun_asks_for_devices(args) || cli_args_has(args, OPT_external_launcher) ||
-	    cli_args_has(args, OPT_interactive_step))
+	if (!gres || !*gres || srun_asks_for_devices(args) || is_launcher(args))
 		return 0;
 	char *word = mu_arena_printf(arena, "--gres=%s", gres);
 	struct cli_args option = {0};
@@ -96,12 +92,17 @@ static int default_step_gres(struct cli_args *args, struct mu_arena *arena, stru
 	return rc;
 }
 
+/* SLURM_NTASKS is for all nodes of a job, and for as many tasks on each as that job said. */
+static bool recounts_tasks(const struct cli_args *args)
+{
+	return cli_args_on_line(args, OPT_ntasks_per_node) || cli_args_on_line(args, OPT_ntasks_per_gpu) ||
+	       (cli_args_on_line(args, OPT_nodes) && cli_args_has(args, OPT_ntasks_per_node));
+}
+
 /* Copies of ARGS keep the variables. */
 static void drop_job_variables(struct cli_args *args, struct mu_arena *arena)
 {
-	/* The job's number of tasks is for all of its nodes, and for as many on each as it said. */
-	bool recount = cli_args_on_line(args, OPT_ntasks_per_node) || cli_args_on_line(args, OPT_ntasks_per_gpu) ||
-		       (cli_args_on_line(args, OPT_nodes) && cli_args_has(args, OPT_ntasks_per_node));
+	bool recount = recounts_tasks(args);
 	/* A step has the job's GPUs per task for its own tasks. */
 	bool share = !srun_asks_for_devices(args) && !cli_args_on_line(args, OPT_ntasks_per_gpu) && !has_whole_job(args);
 	size_t kept = 0;
@@ -140,29 +141,54 @@ static bool mpi_known(const char *kind)
 
 /* ---- what is asked ---- */
 
-/* --multi-prog: the file is read here, and every task must have its line before a node is asked. */
-static int read_programs(struct srun *s, uint32_t tasks, struct mu_err *err)
+/* --multi-prog: reads the file into s->programs, unless it is there already. */
+static int load_programs(struct srun *s, struct mu_arena *scratch, struct mu_multiprog *ret, struct mu_err *err)
+{
+	const char *path = s->args->words[0];
+	char *data, *text;
+	size_t len;
+
+	if (!s->programs.data) {
+		if (cli_read_file(path, MU_MULTIPROG_BYTES, &s->cli->arena, &data, &len, err) ||
+		    mu_text_clean_bytes(path, data, len, &s->cli->arena, &text, err))
+			return err->code;
+		s->programs = (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
+	}
+	if (mu_multiprog_parse((char *)s->programs.data, s->programs.len, scratch, ret, err))
+		return mu_wrap(err, "Configuration file %s invalid", path);
+	return 0;
+}
+
+/* Without another count, there are as many tasks as the file numbers. */
+static int count_programs(struct srun *s, Mu__JobSpec *spec, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
-	const char *path = s->args->words[0];
-	struct mu_multiprog prog;
-	char *data, *text, **words;
-	size_t len, count;
-	int rc;
+	struct mu_multiprog prog = {0};
+
+	if (!cli_args_has(s->args, OPT_multi_prog) || mu_spec_counts_tasks(spec))
+		return 0;
+	if (load_programs(s, &scratch, &prog, err))
+		return err->code;
+	spec->ntasks = mu_multiprog_tasks(&prog);
+	spec->has_ntasks = spec->ntasks > 0;
+	return 0;
+}
+
+/* Every task must have its line before a node is asked. */
+static int check_programs(struct srun *s, uint32_t tasks, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+	struct mu_multiprog prog = {0};
+	char **words;
+	size_t count;
 
 	if (!cli_args_has(s->args, OPT_multi_prog))
 		return 0;
-	rc = cli_read_file(path, MU_MULTIPROG_BYTES, &s->cli->arena, &data, &len, err);
-	if (!rc)
-		rc = mu_text_clean_bytes(path, data, len, &s->cli->arena, &text, err);
-	if (rc)
-		return rc;
-	rc = mu_multiprog_parse(text, strlen(text), &scratch, &prog, err);
-	for (uint32_t t = 0; rc == 0 && t < tasks; t++)
-		rc = mu_multiprog_words(&prog, t, &scratch, &words, &count, err);
-	if (rc)
-		return mu_wrap(err, "Configuration file %s invalid", path);
-	s->programs = (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
+	if (load_programs(s, &scratch, &prog, err))
+		return err->code;
+	for (uint32_t t = 0; t < tasks; t++)
+		if (mu_multiprog_words(&prog, t, &scratch, &words, &count, err))
+			return mu_wrap(err, "Configuration file %s invalid", s->args->words[0]);
 	return 0;
 }
 
@@ -257,6 +283,8 @@ static int fill_nodes(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 		rc = expand(s, spec->nodes_excluded, &ask->nodes_excluded, &ask->n_nodes_excluded, err);
 	if (!rc)
 		rc = srun_check_excluded(s, ask, err);
+	if (!rc)
+		rc = srun_apply_constraint(s, ask, err);
 	if (!rc && relative && mu_number_parse("--relative", relative, 0, HOSTS_MAX, &first, NULL))
 		rc = mu_fail(err, MU_EINVAL, "Invalid numeric value \"%s\" for --relative.", relative);
 	if (!rc && ask->distribution && strncasecmp(ask->distribution, "arbitrary", 9) == 0)
@@ -267,7 +295,10 @@ static int fill_nodes(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 	ask->relative = (uint32_t)first;
 	ask->has_overcommit = spec->has_overcommit;
 	ask->overcommit = spec->overcommit;
-	return mu_step_counts(spec, source_of(s->args, OPT_ntasks), source_of(s->args, OPT_nodes), ask, err);
+	rc = mu_step_counts(spec, source_of(s->args, OPT_ntasks), source_of(s->args, OPT_nodes), ask, err);
+	if (!rc && !s->own_job && cli_step_is_packed(s->cli, s->args))
+		ask->nodes = 1;
+	return rc;
 }
 
 static void put_path(struct srun *s, const struct cli_args *args, int option, protobuf_c_boolean *ret_has,
@@ -310,6 +341,27 @@ static bool is_exclusive_allocation(const struct cli_args *args)
 	return value && strcasecmp(value, "allocation") == 0;
 }
 
+/* A launcher divides all that the job has on its nodes among the programs that it starts, beside other steps. What
+ * sizes or binds one task must not confine it. */
+static void make_launcher(const struct cli_args *args, Mu__StepAsk *ask)
+{
+	ask->overlap = true;
+	ask->exact = ask->exclusive = false;
+	ask->has_cpus_per_task = ask->has_cpus_per_gpu = false;
+	ask->cpus_per_task = ask->cpus_per_gpu = 0;
+	ask->has_mem_mib = ask->has_mem_cpu_mib = ask->has_mem_gpu_mib = false;
+	ask->mem_mib = ask->mem_cpu_mib = ask->mem_gpu_mib = 0;
+	ask->n_gres = ask->n_gres_per = 0;
+	ask->gpu_bind = NULL;
+	if (!cli_args_on_line(args, OPT_cpu_bind) && !cli_args_on_line(args, OPT_cpu_bind_old))
+		ask->cpu_bind = cli_args_has(args, OPT_interactive_step) ? (char *)"none" : NULL;
+	ask->has_threads_per_core = false;
+	ask->threads_per_core = 0;
+	if (!cli_args_on_line(args, OPT_mem_bind))
+		ask->mem_bind = NULL;
+	ask->request->tres_per_task = NULL;
+}
+
 int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int argc, char **argv,
 		  struct mu_err *err)
 {
@@ -328,7 +380,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	if (!rc)
 		rc = srun_fill_binding(s, ask, spec, err);
 	if (!rc)
-		rc = read_programs(s, ask->ntasks, err);
+		rc = check_programs(s, ask->ntasks, err);
 	if (!rc)
 		rc = fill_words(s, ask, spec, err);
 	if (!rc)
@@ -346,8 +398,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	}
 	ask->has_job = 1;
 	ask->job = s->job.job;
-	/* A launcher starts all of a node's tasks, so the CPUs of one must not confine it. */
-	ask->has_cpus_per_task = spec->has_cpus_per_task && !cli_args_has(args, OPT_external_launcher);
+	ask->has_cpus_per_task = spec->has_cpus_per_task;
 	ask->cpus_per_task = spec->cpus_per_task;
 	ask->has_ntasks_per_node = spec->has_ntasks_per_node;
 	ask->ntasks_per_node = spec->ntasks_per_node;
@@ -372,14 +423,12 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->has_default_ports = ask->default_ports = !cli_args_has(args, OPT_resv_ports);
 	ask->has_overlap = ask->has_exact = ask->has_exclusive = ask->has_label = ask->has_unbuffered = 1;
 	ask->has_kill_on_bad_exit = cli_args_has(args, OPT_kill_on_bad_exit);
-	/* mpirun and its like divide what the job has among the tasks that they start, beside other steps. */
-	ask->overlap = cli_args_has(args, OPT_overlap) || cli_args_has(args, OPT_external_launcher) ||
-		       cli_args_has(args, OPT_interactive_step);
+	ask->overlap = cli_args_has(args, OPT_overlap);
 	ask->exact = cli_args_has(args, OPT_exact);
 	ask->exclusive = spec->exclusive && !is_exclusive_allocation(args);
 	ask->label = cli_args_has(args, OPT_label);
 	ask->unbuffered = cli_args_has(args, OPT_unbuffered);
-	ask->kill_on_bad_exit = cli_args_has(args, OPT_kill_on_bad_exit) && (!kill || strcmp(kill, "0") != 0);
+	ask->kill_on_bad_exit = cli_args_has(args, OPT_kill_on_bad_exit) && (!kill || strtoul(kill, NULL, 10));
 	put_path(s, args, OPT_task_prolog, &ask->has_task_prolog, &ask->task_prolog);
 	put_path(s, args, OPT_task_epilog, &ask->has_task_epilog, &ask->task_epilog);
 	const char *mpi = cli_args_value(args, OPT_mpi);
@@ -389,7 +438,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	s->port = s->port ? s->port : srun_reserve_port();
 	ask->srun_port = s->port;
 	ask->has_srun_port = ask->has_umask = ask->has_immediate = 1;
-	ask->umask = mask;
+	ask->umask = s->own_job ? cli_submitter_umask(mask) : mask;
 	ask->immediate = cli_args_has(args, OPT_immediate);
 	ask->container = spec->container;
 	ask->acctg_freq = (char *)cli_args_value(args, OPT_acctg_freq);
@@ -410,7 +459,9 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	for (size_t i = 0; i < text.len; i++)
 		text.data[i] = text.data[i] < 0x20 || text.data[i] > 0x7e ? '?' : text.data[i];
 	ask->request = describe_request(s, ask, spec);
-	cli_step_files_record(spec, ask->work_dir, ask->request);
+	cli_step_files_record(ask, ask->request);
+	if (is_launcher(args))
+		make_launcher(args, ask);
 	ask->submit_line = mu_arena_strdup(&s->cli->arena, (char *)text.data);
 	return cli_spec_check(spec, err);
 }
@@ -555,17 +606,6 @@ static void say_launch(const struct srun *s)
 
 /* ---- options ---- */
 
-/* What would come to light only once a job is granted. */
-static int check_numbers(const struct srun *s, struct mu_err *err)
-{
-	const char *kill = cli_args_value(s->args, OPT_kill_on_bad_exit);
-
-	if (kill && *kill && strcmp(kill, "0") != 0 && strcmp(kill, "1") != 0)
-		return mu_fail(err, MU_EINVAL, "Invalid --kill-on-bad-exit specification: \"%s\" (0 or 1)",
-			       kill);
-	return 0;
-}
-
 static int check(struct srun *s, struct mu_err *err)
 {
 	const struct cli_given *mpi = cli_args_last(s->args, OPT_mpi);
@@ -600,6 +640,8 @@ static int find_job(struct srun *s, struct mu_err *err)
 		inside = getenv("SLURM_JOBID");
 	if (!job || !*job)
 		job = inside;
+	if ((!job || !*job) && cli_args_has(s->args, OPT_relative))
+		return mu_fail(err, MU_EINVAL, "--relative counts the nodes of an existing job; omit it, or give --jobid");
 	if (!job || !*job)
 		return 0;
 	if (strpbrk(job, "_+") || *job == 's') /* a task, a component or a SLUID */
@@ -928,7 +970,7 @@ int srun_read_group(struct cli *c, const struct cli_args *args, uint32_t group, 
 	cli_args_append(ret_args, args, CLI_LINE, NULL, 0, &c->arena);
 	*ret_all = *ret_args;
 	drop_job_variables(ret_args, &c->arena);
-	join_plane(ret_args, &c->arena);
+	cli_join_plane(ret_args, &c->arena);
 	int rc = cli_spec_make(ret_args, &c->arena, spec, err);
 
 	return rc ? rc : cli_step_counts(c, ret_args, false, &c->arena, spec, err);
@@ -948,7 +990,6 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		printf("MPI plugin types are...\n\tnone\n\tpmi2\n\tpmix\n");
 		return 0;
 	}
-	join_plane(&args, &c->arena);
 	rc = check(&s, &err);
 	if (!rc)
 		srun_inherit_terminal(c, &args);
@@ -956,8 +997,6 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		rc = srun_select_cluster(c, &args, &err);
 	if (!rc)
 		rc = cli_prepare_job_options(c, &args, &err);
-	if (!rc)
-		rc = check_numbers(&s, &err);
 	if (!rc)
 		rc = find_job(&s, &err);
 	if (!rc && s.job.job)
@@ -972,9 +1011,17 @@ int cli_srun(struct cli *c, int argc, char **argv)
 	if (!rc)
 		rc = cli_spec_make(&args, &c->arena, &spec, &err);
 	if (!rc && !s.job.job)
+		cli_export_submit_dir();
+	if (!rc && !s.job.job)
 		rc = cli_spec_hosts(&args, true, &c->arena, &spec, &err);
+	if (!rc && !cli_args_on_line(&args, OPT_ntasks) && cli_args_has(&args, OPT_ntasks) && recounts_tasks(&args))
+		spec.has_ntasks = spec.ntasks = 0;
 	if (!rc)
 		rc = count_hosts(&s, &spec, &err);
+	if (!rc)
+		rc = count_programs(&s, &spec, &err);
+	if (!rc && s.job.job)
+		rc = cli_conf_load(c, &err);
 	if (!rc)
 		rc = s.job.job ? cli_step_counts(c, &args, s.job.first.node != NULL, &c->arena, &spec, &err)
 			       : cli_spec_job(c, &args, &spec, &err);

@@ -2,9 +2,12 @@
 #include "cli/step/srun_exclude.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/query.h"
 #include "proto/base/map.h"
+#include "proto/config/node_features.h"
 #include "proto/value/hostlist.h"
 
 enum { JOB_NODES_MAX = 1 << 20 };
@@ -54,5 +57,57 @@ int srun_check_excluded(struct srun *s, const Mu__StepAsk *ask, struct mu_err *e
 			return mu_fail(err, MU_ENODENAME,
 				       "Unable to create step for job %u: %s: %.80s in --exclude", s->job.job,
 				       mu_strerror(MU_ENODENAME), ask->nodes_excluded[i]);
+	return 0;
+}
+
+static int load_job_nodes(struct srun *s, Mu__NodeRow ***ret, size_t *ret_count, struct mu_err *err)
+{
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_NODES);
+	struct cli_job job = {.job = s->job.job};
+
+	if (cli_job_fetch(s->cli, &job, err) ||
+	    mu_hostlist_expand(job.row->node_list ? job.row->node_list : "", JOB_NODES_MAX, &s->cli->arena,
+			       &query.node, &query.n_node, err))
+		return err->code;
+	return cli_query_all(s->cli, &query, &mu__node_row__descriptor, (void ***)ret, ret_count, err);
+}
+
+int srun_apply_constraint(struct srun *s, Mu__StepAsk *ask, struct mu_err *err)
+{
+	const char *feature = cli_args_value(s->args, OPT_constraint);
+	Mu__NodeRow **nodes = NULL;
+	size_t count = 0, lacking = 0;
+
+	if (!feature || !*feature || s->own_job)
+		return 0;
+	bool is_expression = strpbrk(feature, "&|,*[]()") != NULL;
+
+	if (is_expression && !cli_args_on_line(s->args, OPT_constraint)) /* It was meant for the job. */
+		return 0;
+	if (is_expression)
+		return mu_fail(err, MU_EFEATURE,
+			       "Unable to create step for job %u: %s: a step takes one feature, not %.80s",
+			       s->job.job, mu_strerror(MU_EFEATURE), feature);
+	if (load_job_nodes(s, &nodes, &count, err))
+		return mu_wrap(err, "--constraint needs the features of the job's nodes");
+	char **excluded =
+	    (char **)mu_arena_alloc(&s->cli->arena, (ask->n_nodes_excluded + count) * sizeof(char *));
+
+	for (size_t i = 0; i < count; i++) {
+		char **active = NULL;
+		size_t features = mu_active_features(nodes[i]->conf, &s->cli->arena, &active);
+
+		if (!mu_features_have(active, features, feature, strlen(feature)))
+			excluded[lacking++] = nodes[i]->name;
+	}
+	if (lacking == count)
+		return mu_fail(
+		    err, MU_EFEATURE,
+		    "Unable to create step for job %u: %s: none of its nodes shows the feature %.80s",
+		    s->job.job, mu_strerror(MU_EFEATURE), feature);
+	for (size_t i = 0; i < ask->n_nodes_excluded; i++)
+		excluded[lacking + i] = ask->nodes_excluded[i];
+	ask->nodes_excluded = excluded;
+	ask->n_nodes_excluded += lacking;
 	return 0;
 }

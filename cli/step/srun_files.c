@@ -4,12 +4,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cli/step/srun.h"
 #include "log/client/output_path.h"
+#include "proto/schema/bytes.h"
+#include "proto/value/pattern.h"
 
 static char *text_of(struct srun *s, ProtobufCBinaryData name)
 {
@@ -44,18 +47,33 @@ static int check_file(struct srun *s, const Mu__StepAsk *ask, int fd, char *path
 	return cannot_open(fd, path, err);
 }
 
+/* A file that srun opens itself is relative to its own directory, not to the tasks' --chdir. */
+static ProtobufCBinaryData resolve(struct srun *s, ProtobufCBinaryData name)
+{
+	char *text = text_of(s, name), cwd[PATH_MAX];
+	bool selects_tasks = is_number(text) || strcmp(text, "all") == 0 || strcmp(text, "none") == 0;
+
+	if (!*text || *text == '/' || selects_tasks || !mu_pattern_shared(text) || !cli_args_has(s->args, OPT_chdir))
+		return name;
+	/* The directory becomes a part of the pattern. */
+	if (!getcwd(cwd, sizeof cwd) || strpbrk(cwd, "%\\"))
+		return name;
+	return mu_bytes_of(mu_arena_printf(&s->cli->arena, "%s/%s", cwd, text));
+}
+
 int srun_files_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
 {
 	static uint8_t all[] = "all";
 	ProtobufCBinaryData *name[] = {&ask->std_out, &ask->std_err};
-	int rc = check_file(s, ask, STDIN_FILENO, text_of(s, spec->std_in), err);
 
 	ask->has_std_in = spec->std_in.len > 0;
 	ask->has_std_out = spec->std_out.len > 0;
 	ask->has_std_err = spec->std_err.len > 0;
-	ask->std_in = spec->std_in;
-	ask->std_out = spec->std_out;
-	ask->std_err = spec->std_err;
+	ask->std_in = resolve(s, spec->std_in);
+	ask->std_out = resolve(s, spec->std_out);
+	ask->std_err = resolve(s, spec->std_err);
+	int rc = check_file(s, ask, STDIN_FILENO, text_of(s, ask->std_in), err);
+
 	ask->has_open_append = spec->has_open_append;
 	ask->open_append = spec->open_append;
 	s->append = spec->open_append;

@@ -37,10 +37,9 @@ int srun_inherit_environment(struct cli *c, const struct cli_args *args, struct 
 	/* Unlike sbatch, Slurm's srun ignores what follows a leading NONE. */
 	if (export && strncasecmp(export, "NONE,", strlen("NONE,")) == 0)
 		export = "NONE";
-	/* The list that a step inherits from sbatch must not undo what the script has set since. */
-	bool has_inherited_values = export && strchr(export, '=') && !cli_args_on_line(args, OPT_export);
-
-	if (has_inherited_values && mu_export_has(export, "ALL"))
+	/* Unlike sbatch, it also lets a variable that is set prevail over a value after ALL. So the list that a step
+	 * inherits does not undo what the script has set since. */
+	if (export && strchr(export, '=') && mu_export_has(export, "ALL"))
 		return add_missing(c, export, out, err);
 	return cli_environment_make(export, environ, out, err);
 }

@@ -151,6 +151,16 @@ static void put_labelled(struct io *io, const struct srun *of, struct srun_sink 
 	}
 }
 
+/* Ends the last labelled line, if its task did not. */
+static void finish_lines(struct io *io, struct srun_sink sinks[2])
+{
+	for (int k = 0; k < 2; k++) {
+		if (sinks[k].partial)
+			put_all(io, &sinks[k], (const uint8_t *)"\n", 1);
+		sinks[k].partial = 0;
+	}
+}
+
 static int take_output(struct io *io, struct srun_conn *c, int which, const struct stream_frame *f)
 {
 	struct srun_sink *asked = &c->of->sink[which], *to = asked->file ? asked : &io->own[which];
@@ -976,6 +986,8 @@ int srun_stream(struct srun *s)
 	choose_stdin(&io);
 	take_terminal(&io);
 	loop(&io);
+	finish_lines(&io, io.own);
+	finish_lines(&io, s->sink);
 	srun_pmi_free(io.pmi);
 	mu_map_clear(&io.failed_nodes);
 	give_terminal_back(&io);

@@ -69,11 +69,11 @@ int cli_environment_make(const char *export_text, char *const *list, struct mu_b
 				put(&set, entry, strlen(entry));
 		}
 	}
-	for (char *const *e = list; *e && !nil; e++) {
+	for (char *const *e = list; *e; e++) {
 		size_t name = strcspn(*e, "=");
 		bool replaced = false;
 
-		if ((!all && !is_ours(*e)) || is_token(*e) || strncmp(*e, "SLURM_PRIO_PROCESS=", 19) == 0)
+		if (((!all || nil) && !is_ours(*e)) || is_token(*e) || strncmp(*e, "SLURM_PRIO_PROCESS=", 19) == 0)
 			continue;
 		for (size_t at = 0; at < set.len; at += strlen((char *)set.data + at) + 1) {
 			if (strncmp((char *)set.data + at, *e, name + 1) == 0)

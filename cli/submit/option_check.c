@@ -1,7 +1,9 @@
 /* cli/submit/option_check.c: see option_check.h. */
 #include "cli/submit/option_check.h"
 
+#include <limits.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cli/args/identity.h"
 #include "cli/client/caller.h"
@@ -21,6 +23,14 @@ static int check_options(struct cli *c, struct cli_args *args, struct mu_err *er
 void cli_setenv(void *unused, const char *name, const char *value)
 {
 	setenv(name, value, 1);
+}
+
+void cli_export_submit_dir(void)
+{
+	char here[PATH_MAX];
+
+	if (getcwd(here, sizeof here))
+		setenv("SLURM_SUBMIT_DIR", here, 1);
 }
 
 int cli_prepare_job_options(struct cli *c, struct cli_args *args, struct mu_err *err)

@@ -20,5 +20,7 @@ int cli_check_later_parts(struct cli *c, struct cli_part *parts, size_t count, s
 
 /* A cli_variable_fn for this process's environment. */
 void cli_setenv(void *unused, const char *name, const char *value);
+/* Tells a new job where the command was called, whatever --chdir says and a surrounding job had. */
+void cli_export_submit_dir(void);
 
 #endif

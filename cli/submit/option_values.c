@@ -221,7 +221,7 @@ static int check_combinations(struct cli *c, const struct cli_args *args, struct
 	if (both_given(args, OPT_relative, OPT_nodelist) || both_given(args, OPT_relative, OPT_exclude))
 		return mu_fail(err, MU_EINVAL,
 			       "-r,--relative not allowed with -w,--nodelist or -x,--exclude.");
-	if (both_given(args, OPT_exclusive, OPT_oversubscribe))
+	if (cli_args_written(args, OPT_exclusive) && cli_args_written(args, OPT_oversubscribe))
 		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
 				     "--exclusive and --oversubscribe options are mutually exclusive");
 	if (c->command == MU_SRUN && getenv("SLURM_TEST_EXEC") && args->word_count &&
@@ -231,8 +231,19 @@ static int check_combinations(struct cli *c, const struct cli_args *args, struct
 	return 0;
 }
 
+void cli_join_plane(struct cli_args *args, struct mu_arena *arena)
+{
+	const char *size = getenv("SLURM_DIST_PLANESIZE");
+
+	for (size_t i = 0; size && i < args->count; i++)
+		if (args->given[i].option->id == OPT_distribution &&
+		    strcasecmp(args->given[i].value, "plane") == 0)
+			args->given[i].value = mu_arena_printf(arena, "plane=%s", size);
+}
+
 int cli_check_option_values(struct cli *c, struct cli_args *args, struct mu_err *err)
 {
+	cli_join_plane(args, &c->arena);
 	for (size_t i = 0; i < args->count; i++) {
 		struct cli_given *g = &args->given[i];
 

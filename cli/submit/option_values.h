@@ -20,5 +20,7 @@ int cli_check_against_config(struct cli *c, const Mu__JobSpec *spec, struct mu_e
 
 /* Parses the value of --ignore-signals. 0 or MU_EINVAL. */
 int cli_ignored_signals(const char *list, struct mu_arena *arena, sigset_t *ret, struct mu_err *err);
+/* Completes --distribution=plane with the size in SLURM_DIST_PLANESIZE. cli_check_option_values does this too. */
+void cli_join_plane(struct cli_args *args, struct mu_arena *arena);
 
 #endif

@@ -24,6 +24,7 @@
 #include "cli/submit/spank.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/step_request.h"
+#include "cli/submit/submitter.h"
 #include "cli/submit/srun_image.h"
 #include "cli/submit/x11.h"
 #include "log/os/nss.h"
@@ -38,6 +39,7 @@ struct salloc {
 	struct cli_job *component; /* those behind the first, once they run */
 	struct cli_allocation a;
 	char **command;
+	const char *program; /* the file that COMMAND names */
 	bool terminal; /* the command gets it */
 	pid_t pid;
 	int signals;
@@ -144,9 +146,19 @@ static void run_child(struct salloc *s)
 		cli_error(s->cli, "%s: %s", (char *)s->spec->work_dir.data, strerror(errno));
 		_exit(1);
 	}
-	execvp(s->command[0], s->command);
+	execvp(s->program, s->command);
 	cli_error(s->cli, "%s: %s", s->command[0], strerror(errno));
-	_exit(errno == ENOENT ? 127 : 126);
+	_exit(1);
+}
+
+/* Looks along PATH and then in salloc's own directory, whatever --chdir says. NULL if NAME is in neither. */
+static const char *find_command(struct mu_arena *arena, const char *name)
+{
+	const char *found = cli_find_program(arena, name);
+
+	if (!found && access(name, X_OK) == 0)
+		found = name;
+	return found ? cli_absolute_path(arena, found) : NULL;
 }
 
 static void end_command(struct salloc *s)
@@ -298,7 +310,8 @@ static int work(struct salloc *s, bool shell)
 		fputc('\a', stdout);
 	if (shell)
 		set_shell(s);
-	if (!shell && !cli_find_program(&s->cli->arena, s->command[0]))
+	s->program = shell ? s->command[0] : find_command(&s->cli->arena, s->command[0]);
+	if (!s->program)
 		cli_error(s->cli, "_fork_command: Unable to find command \"%s\"", s->command[0]);
 	else
 		code = run_command(s);

@@ -62,16 +62,19 @@ static int read_stdin(struct mu_arena *arena, struct script *s, struct mu_err *e
 	return 0;
 }
 
-/* A script is looked for where sbatch is called, then in the folder that --chdir names, then along PATH. */
+/* A script is looked for in the directory of --chdir, then where sbatch is called, then along PATH. As in Slurm, the
+ * first two change places for a name that begins with a dot. */
 static const char *find_script(struct mu_arena *arena, const struct cli_args *args)
 {
 	const char *name = args->words[0], *dir = cli_args_value(args, OPT_chdir), *there;
 
-	if (access(name, R_OK) == 0 || name[0] == '/')
+	bool is_here = access(name, R_OK) == 0;
+
+	if (name[0] == '/' || (name[0] == '.' && is_here))
 		return name;
 	there = dir ? mu_arena_printf(arena, "%s/%s", dir, name) : NULL;
 	if (!there || access(there, R_OK))
-		there = strchr(name, '/') ? NULL : cli_find_file(arena, name, R_OK);
+		there = is_here || strchr(name, '/') ? NULL : cli_find_file(arena, name, R_OK);
 	return there ? there : name;
 }
 
@@ -163,11 +166,7 @@ static void add_missing_variables(struct cli *c, char **variables, struct mu_buf
 static int make_environment(struct cli *c, const struct cli_args *args, const Mu__JobSpec *spec,
 			    struct mu_buf *env, struct mu_err *err)
 {
-	char here[PATH_MAX];
-
-	/* The script is told where sbatch was called, whatever --chdir says and a job around sbatch had. */
-	if (getcwd(here, sizeof here))
-		setenv("SLURM_SUBMIT_DIR", here, 1);
+	cli_export_submit_dir();
 	return cli_batch_environment(c, args, spec->export, environ, env, err);
 }
 

@@ -15,8 +15,11 @@
 #include "cli/client/people.h"
 #include "cli/submit/spec_gpus.h"
 #include "proto/base/compare.h"
+#include "proto/base/map.h"
+#include "proto/base/min_max.h"
 #include "proto/config/keys.h"
 #include "proto/layout/request.h"
+#include "proto/schema/bytes.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/value/depend_forms.h"
@@ -162,10 +165,12 @@ static int set_extra_node_info(const struct cli_given *g, Mu__JobSpec *spec, str
 		char *end = NULL;
 		unsigned long n = strtoul(p, &end, 10);
 
+		if (*end == '-' && isdigit((unsigned char)end[1])) /* Only the minimum of a range counts. */
+			end += 1 + strspn(end + 1, "0123456789");
 		if (i == 3 || len == 0 ||
 		    (*p != '*' && (!isdigit((unsigned char)*p) || end != p + len || n < 1 || n > 65535)) ||
 		    (*p == '*' && len != 1))
-			return bad(g, "sockets[:cores[:threads]], numbers or *", err);
+			return bad(g, "sockets[:cores[:threads]], numbers, ranges or *", err);
 		if (*p != '*') {
 			*field[i] = (uint32_t)n;
 			*has[i] = 1;
@@ -344,6 +349,7 @@ static int set_open_mode(const struct cli_given *g, Mu__JobSpec *spec, struct mu
 static int set_exclusive(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec,
 			 struct mu_err *err)
 {
+	spec->has_exclusive = spec->exclusive = spec->has_exclusive_user = spec->exclusive_user = 0;
 	if (!g->value || strcasecmp(g->value, "exclusive") == 0 || strcasecmp(g->value, "allocation") == 0) {
 		spec->has_exclusive = spec->exclusive = 1;
 	} else if (strcasecmp(g->value, "user") == 0) {
@@ -541,6 +547,12 @@ static int add_task_licenses(const struct cli_given *g, const char *name, uint64
 	return 0;
 }
 
+/* Whether the user has written RIVAL in the same place as G, so that neither overrides the other. */
+static bool contradicts(const struct cli_given *g, const struct cli_given *rival)
+{
+	return rival && rival->level == g->level && g->level != CLI_ENVIRONMENT;
+}
+
 /* A list of "cpu=4", "gres/gpu", "gres/gpu:a100=2", "gres/gpu:a100:2" or "license/ansys=1". */
 static int per_task(const struct cli_args *args, struct mu_arena *arena, Mu__JobSpec *spec,
 		    struct mu_err *err)
@@ -574,6 +586,14 @@ static int per_task(const struct cli_args *args, struct mu_arena *arena, Mu__Job
 				return rc;
 		} else if (strcasecmp(word, "cpu") != 0 || !n) {
 			return bad(g, forms, err);
+		} else if (contradicts(g, cpus) && spec->cpus_per_task != n) {
+			return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
+					     "--tres-per-task=%s contradicts --cpus-per-task=%s; give only one", g->value,
+					     cpus->value);
+		} else if (contradicts(g, cli_args_last(args, OPT_cpus_per_gpu))) {
+			return mu_fail_cause(
+			    err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
+			    "--cpus-per-task, --tres-per-task=cpu:#, and --cpus-per-gpu are mutually exclusive");
 		} else if (!cpus || cpus->level <= g->level) {
 			spec->has_cpus_per_task = 1;
 			spec->cpus_per_task = (uint32_t)n;
@@ -581,30 +601,43 @@ static int per_task(const struct cli_args *args, struct mu_arena *arena, Mu__Job
 	}
 	if (list.len && mu_gres_parse((char *)list.data, arena, &spec->gres_task, &spec->n_gres_task, NULL))
 		return bad(g, forms, err);
+	if (list.len && mu_gpu_count(spec->gres_task, spec->n_gres_task) &&
+	    contradicts(g, cli_args_last(args, OPT_gpus_per_task)))
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
+				     "--tres-per-task=%s and --gpus-per-task both count GPUs; give only one", g->value);
 	return 0;
 }
 
 /* What kind of program it is says how many threads of a core and tasks of a socket it can use. An option
  * that says so itself overrides the hint. */
-static void apply_hint(const struct cli_args *args, Mu__JobSpec *spec)
+static const char *hint_in_effect(const struct cli_args *args)
 {
 	static const int rivals[] = {OPT_ntasks_per_core, OPT_threads_per_core, OPT_extra_node_info};
 	const struct cli_given *g = cli_args_last(args, OPT_hint);
 
 	if (!g || !g->value || strcasecmp(g->value, "multithread") == 0)
-		return;
+		return NULL;
 	for (size_t i = 0; i < sizeof rivals / sizeof *rivals; i++) {
 		const struct cli_given *r = cli_args_last(args, rivals[i]);
 
 		if (r && r->level >= g->level)
-			return;
+			return NULL;
 	}
 	const char *bind = cli_args_value(args, OPT_cpu_bind);
 
 	if (bind && cli_args_last(args, OPT_cpu_bind)->level >= g->level && strcasecmp(bind, "verbose") != 0)
+		return NULL;
+	return g->value;
+}
+
+static void apply_hint(const struct cli_args *args, Mu__JobSpec *spec)
+{
+	const char *hint = hint_in_effect(args);
+
+	if (!hint)
 		return;
 	spec->has_threads_per_core = spec->threads_per_core = 1;
-	if (strcasecmp(g->value, "memory_bound") == 0 && !spec->has_ntasks_per_socket)
+	if (strcasecmp(hint, "memory_bound") == 0 && !spec->has_ntasks_per_socket)
 		spec->has_ntasks_per_socket = spec->ntasks_per_socket = 1;
 }
 
@@ -620,6 +653,10 @@ static int together(const struct cli_args *args, struct mu_arena *arena, Mu__Job
 	if (spec->has_time_min_sec && spec->has_time_limit_sec && spec->time_limit_sec > 0 &&
 	    spec->time_min_sec > spec->time_limit_sec)
 		return mu_fail(err, MU_EINVAL, "Invalid --time-min specification: it is longer than --time");
+	if (cli_args_written(args, OPT_ntasks_per_core) && cli_args_written(args, OPT_threads_per_core) &&
+	    spec->threads_per_core && spec->ntasks_per_core > spec->threads_per_core)
+		return mu_fail(err, MU_EINVAL, "--ntasks-per-core (%u) can not be bigger than --threads-per-core (%u)",
+			       spec->ntasks_per_core, spec->threads_per_core);
 	rc = one_memory(args, spec, err);
 	apply_hint(args, spec);
 	if (!rc)
@@ -811,11 +848,75 @@ void cli_spec_drop_ntasks_per_node(const struct cli *c, Mu__JobSpec *spec)
 	spec->has_ntasks_per_node = spec->ntasks_per_node = 0;
 }
 
+/* The nodes for which cli_spec_count_threads counts; 0 if their number is open. */
+static uint32_t fixed_nodes(const struct cli_args *args, const Mu__JobSpec *spec)
+{
+	if (spec->has_nodes_min)
+		return spec->nodes_min == spec->nodes_max ? spec->nodes_min : 0;
+	if (spec->nodes_required)
+		return mu_spec_named_nodes(spec);
+	return cli_args_has(args, OPT_extra_node_info) ? 1 : 0;
+}
+
+void cli_spec_count_threads(unsigned command, const struct cli_args *args, Mu__JobSpec *spec)
+{
+	bool has_any = spec->sockets_per_node || spec->cores_per_socket || spec->threads_per_core;
+	bool has_all = spec->sockets_per_node && spec->cores_per_socket && spec->threads_per_core;
+	bool is_hinted = hint_in_effect(args) != NULL;
+	uint64_t tasks = fixed_nodes(args, spec);
+
+	if (!tasks || !has_any || mu_spec_counts_tasks(spec) || (command == MU_SRUN && (!has_all || is_hinted)))
+		return;
+	if (spec->n_gres_task && spec->n_gres) /* The GPUs of a node and of a task give the count. */
+		return;
+	if (!is_hinted)
+		tasks *= (uint64_t)MU_MAX(spec->sockets_per_node, 1) * MU_MAX(spec->cores_per_socket, 1) *
+			 MU_MAX(spec->threads_per_core, 1);
+	spec->has_ntasks = 1;
+	spec->ntasks = (uint32_t)MU_MIN(tasks, INT_MAX);
+}
+
+/* Only an arbitrary distribution gives a meaning to the order and the repeats in --nodelist. */
+static void remove_repeated_nodes(struct mu_arena *arena, Mu__JobSpec *spec)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf folded = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
+	char **names;
+	size_t count, kept = 0;
+
+	if (!spec->nodes_required || (spec->distribution && strncasecmp(spec->distribution, "arbitrary", 9) == 0) ||
+	    mu_hostlist_expand(spec->nodes_required, 65536, arena, &names, &count, NULL))
+		return;
+	for (size_t i = 0; i < count; i++) {
+		if (mu_map_get_str(&seen, names[i]))
+			continue;
+		mu_map_put_str(&seen, names[i], spec);
+		names[kept++] = names[i];
+	}
+	if (kept == count)
+		return;
+	mu_hostlist_fold((const char *const *)names, kept, &folded);
+	spec->nodes_required = mu_arena_strdup(arena, (char *)folded.data);
+}
+
+/* As in Slurm, "none" is no file of that name. */
+static void replace_none(ProtobufCBinaryData *name)
+{
+	if (name->len == strlen("none") && strncasecmp((char *)name->data, "none", name->len) == 0)
+		*name = mu_bytes_of("/dev/null");
+}
+
 int cli_spec_job(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, struct mu_err *err)
 {
 	char **names;
 	size_t count = 0;
 
+	remove_repeated_nodes(&c->arena, spec);
+	if (c->command == MU_SBATCH) {
+		replace_none(&spec->std_in);
+		replace_none(&spec->std_out);
+		replace_none(&spec->std_err);
+	}
 	if (cli_args_written(args, OPT_ntasks) && (!spec->has_nodes_min || spec->nodes_max > spec->ntasks) &&
 	    spec->nodes_required && !mu_hostlist_expand(spec->nodes_required, 65536, &c->arena, &names, &count, NULL) &&
 	    count > spec->ntasks) {
@@ -828,18 +929,7 @@ int cli_spec_job(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, 
 	if (c->command == MU_SRUN && spec->ntasks_per_node && spec->nodes_max &&
 	    spec->ntasks > (uint64_t)spec->nodes_max * spec->ntasks_per_node)
 		cli_spec_drop_ntasks_per_node(c, spec);
-	/* As in Slurm, sbatch and salloc count one task for each of a number of nodes with one thread per core. */
-	uint32_t nodes = spec->has_nodes_min ? spec->nodes_min : mu_spec_named_nodes(spec);
-	/* That is also the count which --gpus-per-task needs. */
-	bool needs_count = !spec->has_nodes_min && !spec->n_gres;
-
-	if (c->command != MU_SRUN && spec->threads_per_core == 1 && nodes &&
-	    (!spec->has_nodes_min || nodes == spec->nodes_max) && !mu_spec_counts_tasks(spec) &&
-	    (!spec->n_gres_task || needs_count) && !spec->sockets_per_node && !spec->cores_per_socket &&
-	    !spec->ntasks_per_socket) {
-		spec->has_ntasks = 1;
-		spec->ntasks = nodes;
-	}
+	cli_spec_count_threads(c->command, args, spec);
 	return cli_spec_job_gpus(c, spec, err);
 }
 

@@ -64,5 +64,8 @@ void cli_environment_limits(const char *propagate, struct mu_buf *out);
 /* What --propagate names: NULL when it was not given, "" for all. */
 const char *cli_propagate(const struct cli_args *args);
 int cli_environment_check_limits(const char *propagate, struct mu_err *err);
+/* Without another count, a fixed number of nodes has a task for each thread that -B and its like request. For srun,
+ * sockets, cores and threads must all be given. */
+void cli_spec_count_threads(unsigned command, const struct cli_args *args, Mu__JobSpec *spec);
 
 #endif

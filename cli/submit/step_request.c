@@ -75,6 +75,16 @@ static void check_ntasks_per_node(const struct cli *c, const struct cli_args *ar
 		cli_spec_drop_ntasks_per_node(NULL, spec);
 }
 
+bool cli_step_is_packed(const struct cli *c, const struct cli_args *args)
+{
+	const char *text = cli_args_value(args, OPT_distribution);
+	struct mu_distribution how = {0};
+
+	if (cli_args_on_line(args, OPT_nodes) || (text && mu_distribution_parse(text, &how, NULL)))
+		return false;
+	return how.pack || (!text && c->conf.select && mu_layout_packs(c->conf.select));
+}
+
 int cli_step_counts(const struct cli *c, const struct cli_args *args, bool in_own_job, struct mu_arena *arena,
 		    Mu__JobSpec *spec, struct mu_err *err)
 {
@@ -82,6 +92,8 @@ int cli_step_counts(const struct cli *c, const struct cli_args *args, bool in_ow
 		 job_cpus = in_own_job ? variable("SLURM_CPUS_PER_TASK") : 0;
 	bool launcher = cli_args_has(args, OPT_external_launcher) || cli_args_has(args, OPT_interactive_step);
 
+	if (!launcher)
+		cli_spec_count_threads(MU_SRUN, args, spec);
 	if (spec->ntasks_per_gpu && !spec->has_ntasks)
 		count_tasks_by_gpus(spec);
 	if (job_cpus && spec->cpus_per_task > job_cpus)
@@ -89,7 +101,7 @@ int cli_step_counts(const struct cli *c, const struct cli_args *args, bool in_ow
 		    c,
 		    "Job step's --cpus-per-task value exceeds that of job (%u > %u). Job step may never run.",
 		    spec->cpus_per_task, job_cpus);
-	if (!launcher && (!spec->nodes_required || cli_args_on_line(args, OPT_nodes)) &&
+	if (!launcher && !cli_step_is_packed(c, args) &&
 	    (cli_args_on_line(args, OPT_nodes) || cli_args_on_line(args, OPT_ntasks)))
 		cli_spec_fit_nodes(c, spec);
 	check_ntasks_per_node(launcher ? NULL : c, args, spec);

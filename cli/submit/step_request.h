@@ -22,5 +22,7 @@ void cli_step_of_allocation(Mu__JobSpec *spec, const Mu__JobRow *row);
 /* With --threads-per-core, adds the nodes' threads per core to the allocation in ROW, for mu_usable_cpus. Asks the
  * controller; leaves ROW as it is if that fails. */
 void cli_allocation_threads(struct cli *c, const Mu__JobSpec *spec, Mu__JobRow *row);
+/* Whether the step fills one node after the other, and so need not use all nodes of its job. */
+bool cli_step_is_packed(const struct cli *c, const struct cli_args *args);
 
 #endif

@@ -66,19 +66,25 @@ static void make_work_dir_absolute(struct mu_arena *arena, Mu__JobSpec *spec)
 	spec->work_dir = (ProtobufCBinaryData){strlen(full), (uint8_t *)full};
 }
 
+mode_t cli_submitter_umask(mode_t mask)
+{
+	const char *given = getenv("SLURM_UMASK");
+
+	return given && *given ? (mode_t)strtoul(given, NULL, 8) & 0777 : mask;
+}
+
 int cli_describe_submitter(struct cli *c, const char *command, int argc, char **argv, mode_t mask,
 			   Mu__JobSpec *spec, struct mu_err *err)
 {
 	char host[256] = "";
 	const char *line = printable_line(&c->arena, command, argc, argv);
-	const char *given_mask = getenv("SLURM_UMASK");
 
 	gethostname(host, sizeof host - 1);
 	spec->has_batch = 1;
 	spec->submit_host = mu_arena_strdup(&c->arena, host);
 	spec->has_submit_sid = spec->has_umask = 1;
 	spec->submit_sid = (uint32_t)getsid(0);
-	spec->umask = given_mask && *given_mask ? (uint32_t)strtoul(given_mask, NULL, 8) & 0777 : mask;
+	spec->umask = cli_submitter_umask(mask);
 	if (spec->name)
 		spec->name = mu_text_to_utf8(spec->name, strlen(spec->name), &c->arena);
 	if (spec->comment)
@@ -116,10 +122,18 @@ int cli_batch_environment(struct cli *c, const struct cli_args *args, const char
 		mu_buf_add(env, text, len);
 		if (len && text[len - 1])
 			mu_buf_add(env, "", 1);
-	} else {
-		rc = cli_environment_make(export, variables, env, err);
-		if (rc)
-			return rc;
+	}
+	MU_CLEANUP(mu_buf_free) struct mu_buf exported = {0};
+
+	rc = file && !export ? 0 : cli_environment_make(export, variables, &exported, err);
+	if (rc)
+		return rc;
+	for (size_t at = 0; at < exported.len; at += strlen((char *)exported.data + at) + 1) {
+		const char *entry = (char *)exported.data + at;
+
+		if (!file || !cli_has_variable(
+				 env, mu_arena_printf(&c->arena, "%.*s=", (int)strcspn(entry, "="), entry)))
+			mu_buf_add(env, entry, strlen(entry) + 1);
 	}
 	cli_environment_limits(cli_propagate(args), env);
 	/* The default for the job's steps, unless the caller has set one. */

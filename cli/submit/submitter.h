@@ -20,5 +20,7 @@ int cli_batch_environment(struct cli *c, const struct cli_args *args, const char
 			  char *const *variables, struct mu_buf *env, struct mu_err *err);
 /* Whether an entry of ENV begins with PREFIX, such as "PATH=". */
 bool cli_has_variable(const struct mu_buf *env, const char *prefix);
+/* The umask of a new job: SLURM_UMASK, or else MASK. */
+mode_t cli_submitter_umask(mode_t mask);
 
 #endif

@@ -97,6 +97,8 @@ static int read_offset(struct date *d)
 	} unit[] = {
 	    {"seconds", 1}, {"minutes", 60}, {"hours", 3600}, {"days", DAY_SEC}, {"weeks", 7 * DAY_SEC}};
 	int sign = *d->p++ == '-' ? -1 : 1, count;
+	while (*d->p == ' ')
+		d->p++;
 	if (d->has_offset || !take(d, 9, &count))
 		return 0;
 	while (*d->p == ' ')
@@ -137,6 +139,8 @@ static int read_word(struct date *d)
 			d->has_day = d->named_day = !d->has_now;
 			d->day_shift = words[i].value;
 		}
+		if (d->has_now && d->p[strspn(d->p, " ")] == '+')
+			d->p += strspn(d->p, " ");
 		/* A dash starts an offset unless a time of day follows it. */
 		if (*d->p == '+' ||
 		    (*d->p == '-' && is_digit(d->p[1]) && d->p[1 + digits_at(d->p + 1)] != ':' &&

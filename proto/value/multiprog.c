@@ -2,6 +2,7 @@
 #include "proto/value/multiprog.h"
 
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/buf.h"
@@ -167,4 +168,22 @@ int mu_multiprog_words(const struct mu_multiprog *prog, uint32_t task, struct mu
 	*ret = list;
 	*ret_count = l->words;
 	return 0;
+}
+
+uint32_t mu_multiprog_tasks(const struct mu_multiprog *prog)
+{
+	uint32_t count = 0;
+
+	for (size_t i = 0; i < prog->lines; i++) {
+		if (strcmp(prog->line[i].tasks, "*") == 0)
+			return 0;
+		for (const char *p = prog->line[i].tasks; *p; p += strspn(p, ",-")) {
+			uint32_t task = (uint32_t)strtoul(p, NULL, 10);
+
+			if (task >= count)
+				count = task + 1;
+			p += strcspn(p, ",-");
+		}
+	}
+	return count;
 }

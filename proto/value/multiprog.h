@@ -34,6 +34,8 @@ struct mu_multiprog {
 /* Reads LEN bytes of TEXT. MU_ESYNTAX with the line's number; MU_ELIMIT. */
 int mu_multiprog_parse(const char *text, size_t len, struct mu_arena *arena, struct mu_multiprog *ret,
 		       struct mu_err *err);
+/* One more than the highest task that a line names; 0 if a line is for all others (*). */
+uint32_t mu_multiprog_tasks(const struct mu_multiprog *prog);
 /* The command line of TASK in ARENA: RET has *RET_COUNT words and a NULL behind them. MU_EINVAL when no line
  * names the task. */
 int mu_multiprog_words(const struct mu_multiprog *prog, uint32_t task, struct mu_arena *arena, char ***ret,

@@ -82,8 +82,11 @@ void mu_pattern_expand(const char *pattern, const char *work_dir, const struct m
 	for (const char *p = pattern; *p; p++) {
 		const char *digits = p + 1;
 		char *letter = NULL;
-		if (*p == '\\')
+		if (*p == '\\') {
+			if (p[1] == '\\')
+				mu_buf_add(out, ++p, 1);
 			continue;
+		}
 		long pad = *p == '%' && isdigit((unsigned char)*digits) ? strtol(digits, &letter, 10) : 0;
 		if (!letter)
 			letter = (char *)digits;
