@@ -184,6 +184,7 @@ static int check_value(unsigned command, struct cli_given *g, struct mu_arena *a
 	case OPT_immediate:
 	case OPT_kill_on_bad_exit:
 	case OPT_msg_timeout:
+	case OPT_relative:
 	case OPT_resv_ports:
 	case OPT_threads:
 	case OPT_wait_step:
