@@ -277,11 +277,11 @@ static void fetch_rows(struct doctor *d, size_t index)
 		d->active_row = row;
 		d->has_nodes = cli_query_all(&one, &nodes, &mu__node_row__descriptor, (void ***)&d->node,
 					     &d->nodes, &err) == 0;
+		fetch_users(d, &one);
 		if (!d->agent_node) {
 			fetch_completion_error(d, &one);
 			fetch_quotas(d, &one);
 			fetch_qos(d, &one);
-			fetch_users(d, &one);
 			if (mu_list_has(mu_conf_GresTypes(row->config), "gpu"))
 				d->suspect_gpus = suspects_find_gpus(&one, NULL);
 		}

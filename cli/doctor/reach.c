@@ -5,13 +5,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/client/shown_config.h"
+#include "log/os/clock.h"
 #include "log/os/files.h"
 #include "log/os/spawn.h"
-#include "proto/base/min_max.h"
 
 #define PROGRAM_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-enum { FILE_BYTES_MAX = 16 << 20, PROFILE_MSEC = 5000, ANSWER_MSEC = 10000, TEXT_BYTES_MAX = 200 };
+/* A login shell runs twice, and an agent gives all checks 45 seconds. */
+enum { FILE_BYTES_MAX = 16 << 20, PROFILE_MSEC = 15000, ANSWER_MSEC = 10000 };
 
 /* Slurm's commands and PAM modules are linked with its library. This program has that name too, as the text below. */
 bool doctor_is_of_slurm(const char *path)
@@ -61,31 +63,19 @@ static const char *run_script(struct doctor *d, const struct reach_probe *probe,
 	return run(d, &s);
 }
 
-/* The value of the line KEY = VALUE in TEXT, or "". */
-static const char *find_value(struct doctor *d, const char *text, const char *key)
-{
-	const char *line = strstr(text, mu_arena_printf(d->arena, "\n%s ", key));
-	const char *sign = line ? strchr(line, '=') : NULL;
-
-	if (!sign)
-		return "";
-	const char *value = sign + 1 + strspn(sign + 1, " ");
-
-	return mu_arena_printf(d->arena, "%.*s", (int)MU_MIN(strcspn(value, "\n"), TEXT_BYTES_MAX), value);
-}
-
 /* A pilot has the name of Slurm's cluster, and often its host. CONFIG is the output of scontrol show config. */
 static const char *describe_cluster(struct doctor *d, const char *config)
 {
-	return mu_arena_printf(d->arena, "cluster %s at %s:%s", find_value(d, config, "ClusterName"),
-			       find_value(d, config, "SlurmctldHost[0]"),
-			       find_value(d, config, "SlurmctldPort"));
+	return mu_arena_printf(d->arena, "cluster %.200s at %.200s:%.200s",
+			       shown_config_value(config, "ClusterName", d->arena),
+			       shown_config_value(config, "SlurmctldHost[0]", d->arena),
+			       shown_config_value(config, "SlurmctldPort", d->arena));
 }
 
-/* NULL if no controller answers. */
+/* NULL if that fails. */
 static const char *own_cluster(struct doctor *d)
 {
-	if (d->own_cluster || !d->active)
+	if (d->own_cluster)
 		return d->own_cluster;
 	char *argv[] = {"scontrol", "show", "config", NULL};
 	struct spawn s = {.argv = argv, .program = "/proc/self/exe", .limit_msec = ANSWER_MSEC};
@@ -96,31 +86,62 @@ static const char *own_cluster(struct doctor *d)
 	return d->own_cluster;
 }
 
+/* A warning, because an agent passes on nothing less. */
+static void report_unchecked(struct doctor *d, const struct reach_probe *probe, const char *cause)
+{
+	if (probe->login) {
+		report_warning(&d->report, CHECK_LOGINS,
+			       "not checked: which cluster login shells reach (tried as %s): %s",
+			       probe->login->pw_name, cause);
+		report_fix(&d->report, "run scontrol show config in a user's login shell on this node");
+	} else {
+		report_warning(&d->report, CHECK_PROGRAMS,
+			       "not checked: which cluster site programs and PAM reach: %s", cause);
+		report_fix(&d->report, "run muster doctor on this node again");
+	}
+}
+
 const char *doctor_find_wrong_reach(struct doctor *d, const struct reach_probe *probe)
 {
 	static const char *const commands[] = {"scontrol", "squeue", "srun"};
 	static const char survey[] =
 	    "echo; for c in scontrol squeue srun; do echo \"$c = $(type -P $c)\"; done; "
-	    "echo \"SLURM_CONF = $SLURM_CONF\"";
+	    "echo \"SLURM_CONF = $SLURM_CONF\"; echo 'survey = complete'";
+	int64_t start_usec = clock_mono_usec();
 	const char *found = run_script(d, probe, survey, PROFILE_MSEC);
+	unsigned profile_msec = (unsigned)((clock_mono_usec() - start_usec) / 1000);
 
-	if (!found)
+	/* A profile can end the shell with any status, or replace it. */
+	if (!found || !*shown_config_value(found, "survey", d->arena)) {
+		const char *cause = "the shell failed, or ended before it ran a command";
+
+		if (profile_msec >= PROFILE_MSEC)
+			cause = mu_arena_printf(d->arena, "the shell took more than %d seconds",
+						PROFILE_MSEC / 1000);
+		report_unchecked(d, probe, cause);
 		return NULL;
+	}
 	/* Slurm's commands are wrong even while its controller is stopped. */
 	for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
-		const char *path = find_value(d, found, commands[i]);
+		const char *path = shown_config_value(found, commands[i], d->arena);
 
 		if (*path && doctor_is_of_slurm(path))
-			return mu_arena_printf(d->arena, "run Slurm's %s", path);
+			return mu_arena_printf(d->arena, "run Slurm's %.200s", path);
 	}
-	const char *program = find_value(d, found, "scontrol"), *conf = find_value(d, found, "SLURM_CONF");
+	const char *program = shown_config_value(found, "scontrol", d->arena);
 
-	if (!*program || !own_cluster(d))
+	/* Another check reports that no controller answers. */
+	if (!*program || !d->active)
 		return NULL;
-	const char *config = run_script(d, probe, "echo; scontrol show config", ANSWER_MSEC);
+	if (!own_cluster(d)) {
+		report_unchecked(d, probe, "this cluster did not answer scontrol show config");
+		return NULL;
+	}
+	const char *config = run_script(d, probe, "echo; scontrol show config", profile_msec + ANSWER_MSEC);
 	const char *reached = config ? describe_cluster(d, config) : "no controller";
 
 	if (strcmp(reached, d->own_cluster) == 0)
 		return NULL;
-	return mu_arena_printf(d->arena, "reach %s, with %s and SLURM_CONF=%s", reached, program, conf);
+	return mu_arena_printf(d->arena, "reach %s, with %.200s and SLURM_CONF=%.200s", reached, program,
+			       shown_config_value(found, "SLURM_CONF", d->arena));
 }

@@ -12,7 +12,7 @@ struct reach_probe {
 };
 
 /* What the probe would do wrong, as in "run Slurm's /usr/bin/scontrol". NULL if it reaches this cluster, if it has no
- * scontrol, or if that cannot be told because no controller answers. Blocks for up to 15 seconds. */
+ * scontrol, or if no controller answers. Also NULL if the probe fails, which this reports. Blocks for up to 50 seconds. */
 const char *doctor_find_wrong_reach(struct doctor *d, const struct reach_probe *probe);
 
 /* Whether PATH is a command or a PAM module of Slurm. */

@@ -16,7 +16,7 @@
 #define REMEDY "give the node only Muster's packages, as in migrating-from-slurm.md"
 #define SEPARATORS " \t\"'`;&|<>(){}=:*?["
 
-enum { FILE_BYTES_MAX = 16 << 20, FIRST_ORDINARY_UID = 1000 };
+enum { FILE_BYTES_MAX = 16 << 20, FIRST_ORDINARY_UID = 1000, LOOKUPS_MAX = 20 };
 
 /* The first of Slurm's files that matches PATTERN, or NULL. */
 static const char *find_file(struct doctor *d, const char *pattern)
@@ -32,11 +32,35 @@ static const char *find_file(struct doctor *d, const char *pattern)
 	return path;
 }
 
-/* Profiles often treat root and system accounts differently. So root takes the host's first ordinary user, or else nobody. */
+/* An ordinary user of this host who has an association, or NULL. */
+static const struct passwd *find_cluster_user(struct doctor *d)
+{
+	unsigned lookups = 0;
+
+	for (size_t i = 0; i < d->users && lookups < LOOKUPS_MAX; i++) {
+		const Mu__UserRow *row = d->user[i];
+
+		if (row->admin || !row->default_account || !*row->default_account)
+			continue;
+		const struct passwd *user = nss_user_by_name(row->name, d->arena);
+
+		if (user && user->pw_uid >= FIRST_ORDINARY_UID)
+			return user;
+		lookups++;
+	}
+	return NULL;
+}
+
+/* Profiles often treat root, system accounts and local administrators differently. So root takes a user of the cluster, or
+ * else the host's first ordinary user, or nobody. */
 static const struct passwd *choose_user(struct doctor *d)
 {
 	if (getuid())
 		return nss_user_by_id(getuid(), d->arena);
+	const struct passwd *cluster_user = find_cluster_user(d);
+
+	if (cluster_user)
+		return cluster_user;
 	FILE *file = fopen("/etc/passwd", "re");
 	uid_t uid = DOCTOR_ORDINARY_UID;
 
@@ -58,7 +82,14 @@ void doctor_check_slurm_commands(struct doctor *d)
 			     "site programs would %s, and see none of this node's jobs", wrong);
 		report_fix(&d->report, REMEDY);
 	}
-	wrong = user ? doctor_find_wrong_reach(d, &(struct reach_probe){.login = user}) : NULL;
+	if (!user) {
+		report_warning(
+		    &d->report, CHECK_LOGINS,
+		    "not checked: which cluster login shells reach: this host knows no ordinary user");
+		report_fix(&d->report, "check its name service with getent passwd USER");
+		return;
+	}
+	wrong = doctor_find_wrong_reach(d, &(struct reach_probe){.login = user});
 	if (wrong) {
 		report_fault(&d->report, CHECK_LOGINS, "login shells would %s (tried as %s)", wrong,
 			     user->pw_name);

@@ -45,7 +45,7 @@ static bool is_stored(const struct doctor *d, const char *name)
 
 void doctor_check_user_names(struct doctor *d)
 {
-	if (!d->users)
+	if (!d->users || d->agent_node)
 		return;
 	const struct misnamed_users *found =
 	    child_run_tasks(find_misnamed_task, d, 1, sizeof *found, LOOKUP_MSEC, d->arena);

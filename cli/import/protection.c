@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "cli/client/active_config.h"
+#include "cli/client/shown_config.h"
 #include "proto/config/conf.h"
 #include "proto/config/keep.h"
 
@@ -41,13 +42,7 @@ static const char *join_private(const char *a, const char *b, struct mu_arena *a
 
 static const char *setting(const struct database *d, const char *key)
 {
-	const char *line = strstr(d->config, mu_arena_printf(d->arena, "\n%s ", key));
-	const char *value = line ? strstr(line, "= ") : NULL;
-
-	if (!value)
-		return "";
-	value += strlen("= ");
-	return mu_arena_printf(d->arena, "%.*s", (int)strcspn(value, "\n"), value);
+	return shown_config_value(d->config, key, d->arena);
 }
 
 static bool is_yes(const struct database *d, const char *key)
