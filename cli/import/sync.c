@@ -172,6 +172,26 @@ static int check_brake(const struct sync *s, size_t removals, int64_t allowed, s
 	    removals, s->plan.shared, s->target_name, s->source_name, removals);
 }
 
+static int check_rights(const struct sync *s, struct sync_steps steps, struct mu_err *err)
+{
+	bool restores = false;
+
+	for (size_t i = 0; i < steps.count && s->to == SYNC_MUSTER; i++) {
+		const char *right = sync_plan_restored_right(&s->plan, steps.step[i]);
+
+		if (!right)
+			continue;
+		move_report("Taken away in Muster, but not in Slurm: %s", right);
+		restores = true;
+	}
+	if (!restores)
+		return 0;
+	return mu_fail(
+	    err, MU_EINVAL,
+	    "that would give back the rights listed above, so nothing was changed; remove each in Slurm too "
+	    "(in-slurm sacctmgr ...), or grant it again in Muster, and repeat the command");
+}
+
 /* ---- changing ---- */
 
 /* Makes STEPS, and reads the result. */
@@ -235,8 +255,9 @@ int sync_accounts(struct move *m, struct sync_options options, struct mu_err *er
 	if (make_plan(&s, err))
 		return err->code;
 	struct sync_steps steps = sync_plan_difference(&s.plan, &s.target);
+	size_t removals = print_difference(&s, steps);
 
-	if (check_brake(&s, print_difference(&s, steps), allowed, err))
+	if (check_rights(&s, steps, err) || check_brake(&s, removals, allowed, err))
 		return err->code;
 	if (m->plan)
 		return 0;

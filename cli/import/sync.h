@@ -11,8 +11,9 @@ struct sync_options {
 	    without_coordinators; /* they have no rights in Slurm's database, so they are not copied from it */
 };
 
-/* Prints the difference, and unless m->plan removes it. Fails before any change if the source seems incomplete. A record
- * that the target refuses is reported, and counted in m->problems. */
+/* Prints the difference, and unless m->plan removes it. Fails before any change if the source seems incomplete, or if a
+ * right that was taken away in Muster would come back. A record that the target refuses is reported, and counted in
+ * m->problems. */
 int sync_accounts(struct move *m, struct sync_options options, struct mu_err *err);
 
 #endif

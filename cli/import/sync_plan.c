@@ -223,6 +223,46 @@ struct sync_steps sync_plan_closing_steps(const struct sync_plan *p, const struc
 	return steps;
 }
 
+/* ---- rights ---- */
+
+static int admin_rank(struct sync_settings settings)
+{
+	const char *level = sync_get(settings, "AdminLevel");
+
+	if (!*level)
+		return 0;
+	return sync_same_value(level, "Operator") ? 1 : 2;
+}
+
+const char *sync_plan_restored_right(const struct sync_plan *p, struct sync_step step)
+{
+	if (!step.after)
+		return NULL;
+	const char *id = step.after->id;
+	enum sync_kind kind = step.after->is.kind;
+	const Mu__SyncMark *mark = marks_get(p->marks, id);
+	bool was_agreed = mark && !mark->is_pending;
+
+	if (!step.before) {
+		bool is_right = kind == SYNC_USER || kind == SYNC_ASSOCIATION || kind == SYNC_COORDINATOR;
+		bool was_here = was_agreed || mu_map_get_str(&p->recalled, id);
+
+		return is_right && was_here ? id : NULL;
+	}
+	if (!was_agreed)
+		return NULL;
+	struct sync_settings earlier = agreed(mark), here = step.before->settings,
+			     there = step.after->settings;
+
+	if (admin_rank(here) < admin_rank(earlier) && admin_rank(here) < admin_rank(there))
+		return mu_arena_printf(p->arena, "AdminLevel of %s", id);
+	bool has_lost_flag = *sync_get(earlier, "Flags") && !*sync_get(here, "Flags");
+
+	if (kind == SYNC_ACCOUNT && has_lost_flag && *sync_get(there, "Flags"))
+		return mu_arena_printf(p->arena, "UsersAreCoords of %s", id);
+	return NULL;
+}
+
 /* ---- marks ---- */
 
 /* A setting on which the two differ keeps its earlier mark, so that the next return still knows who has changed it. */
@@ -242,9 +282,11 @@ void sync_plan_mark(struct sync_plan *p, const struct sync_set *source, const st
 	const Mu__SyncMark *mark = NULL;
 
 	while ((mark = marks_next(p->marks, mark))) {
-		bool is_on_a_side = sync_find(source, mark->name) || sync_find(target, mark->name);
+		/* What Muster lacks after a sync has failed, and must not count as taken away there. */
+		bool is_kept =
+		    sync_find(target, mark->name) || (p->is_return && sync_find(source, mark->name));
 
-		if (!is_on_a_side && !mu_starts_with(mark->name, MARKS_OF_RESERVATIONS))
+		if (!is_kept && !mu_starts_with(mark->name, MARKS_OF_RESERVATIONS))
 			marks_remove(p->marks, mark->name);
 	}
 	for (const struct sync_record *record = target->first; record; record = record->next) {

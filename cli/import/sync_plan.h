@@ -3,8 +3,9 @@
  * - A record of the source is copied. It is then shared, which a mark in Muster's log says.
  * - A shared record that the source no longer has is removed.
  * - A record that only the target has ever had stays.
- * - A sync to Muster overwrites what has changed there. A return keeps what has changed in Slurm alone, because a site
- *   manages its accounts there during a pilot, and Muster's older copy must not restore a right. */
+ * - A sync to Muster overwrites what has changed there, and is refused if that would restore a right. A return keeps what
+ *   has changed in Slurm alone, because a site manages its accounts there during a pilot, and Muster's older copy must not
+ *   restore a right either. */
 #ifndef CLI_IMPORT_SYNC_PLAN_H
 #define CLI_IMPORT_SYNC_PLAN_H
 
@@ -37,6 +38,8 @@ struct sync_steps sync_plan_difference(const struct sync_plan *p, const struct s
 struct sync_steps sync_plan_next_steps(const struct sync_plan *p, const struct sync_set *target);
 /* Steps that take the rights from the records that are gone, but that TARGET still has. */
 struct sync_steps sync_plan_closing_steps(const struct sync_plan *p, const struct sync_set *target);
+/* The right that STEP of a sync to Muster would give back, after it was taken away there; or NULL. */
+const char *sync_plan_restored_right(const struct sync_plan *p, struct sync_step step);
 /* Notes in the marks what SOURCE and TARGET now agree on. */
 void sync_plan_mark(struct sync_plan *p, const struct sync_set *source, const struct sync_set *target);
 void sync_plan_done(struct sync_plan *p);

@@ -159,19 +159,57 @@ def test_move_real_sync(t):
     record("sync")
 
 
+def replay_first_sync(listing="", edit=lambda text: text):
+    """Slurm answers as at the start of the recording, with EDIT applied to the listings whose names begin with LISTING."""
+    recorded = [json.loads(line) for line in (slurm_beside.DATA / "sync").read_text().splitlines()]
+    answers = [[call, code, edit(out) if call.startswith("sacctmgr show " + listing) else out, err] for call, code, out, err in recorded]
+    (slurm_beside.DIR / "bin/recorded").write_text("".join(json.dumps(answer) + "\n" for answer in answers))
+    (slurm_beside.DIR / "bin/calls").write_text("")
+
+
+@test(sizes="ci full", prolog=False, build="plain")
+def test_sync_gives_no_right_back(t):
+    s = Sides(t, slurm_beside.Recorded())
+
+    def sync(*edit):
+        replay_first_sync(*edit)
+        return s.move("--sync")
+
+    def check_refused(*rights):
+        before = s.in_muster(SHOW)
+        out = sync().refused("nothing was changed", "in-slurm sacctmgr", "grant it again").out
+        equal(sorted(re.findall(r"^Taken away in Muster, but not in Slurm: (.*)", out, re.M)), sorted(rights), "the rights")
+        equal(s.in_muster(SHOW), before, "the records after the refusal")
+
+    sync().ok()
+    copied = sorted(s.in_muster(SHOW).splitlines())
+    s.change_muster("modify user ada set adminlevel=operator", "delete coordinator account=lab names=bob", "delete user bob account=old",
+                    "delete user " + USER, "modify account lab set maxjobs=1", "delete qos low", "modify user bob set adminlevel=admin")
+    of_user = ["user " + USER, "association of %s in lab" % USER, "association of %s in old" % USER]
+    check_refused("AdminLevel of user ada", "coordinator bob of lab", "association of bob in old", *of_user)
+    s.change_muster("modify user ada set adminlevel=admin", "add coordinator account=lab names=bob", "add user bob account=old")
+    check_refused(*of_user)
+    s.change_muster("add user %s account=lab,old" % USER)
+    sync().ok()
+    equal(sorted(s.in_muster(SHOW).splitlines()), copied, "the records once the rights are granted again")
+
+    s.change_muster("modify user ada set adminlevel=none")
+    check_refused("AdminLevel of user ada")
+    sync("user", lambda text: re.sub(r"(?m)^(ada\|.*)Administrator", r"\1None", text)).ok()
+    equal(s.show("user ada format=AdminLevel"), ["None"], "a right that is gone on both sides")
+    sync().ok()
+    equal(s.show("user ada format=AdminLevel"), ["Administrator"], "a right that Slurm grants later")
+
+
 @test(sizes="ci full", prolog=False, build="plain")
 def test_sync_refuses_partial_answers(t):
     s = Sides(t, slurm_beside.Recorded())
-    recorded = [json.loads(line) for line in (slurm_beside.DATA / "sync").read_text().splitlines()]
     before = s.in_muster(SHOW)
     for listing, damage, refusal in (("association", lambda text: "", "lack account root"),
                                      ("association", lambda text: text[:-9], "is cut off"),
                                      ("association", lambda text: re.sub(r"site\|lab\|\|.*\n", "", text), "lack the account above"),
                                      ("user", lambda text: "", "lack user"), ("qos", lambda text: "", "lack qos normal")):
-        answers = [[call, code, damage(out) if call.startswith("sacctmgr show " + listing) else out, err]
-                   for call, code, out, err in recorded]
-        (slurm_beside.DIR / "bin/recorded").write_text("".join(json.dumps(answer) + "\n" for answer in answers))
-        (slurm_beside.DIR / "bin/calls").write_text("")
+        replay_first_sync(listing, damage)
         s.move("--sync").refused(refusal)
     equal(s.in_muster(SHOW), before, "the records after the refusals")
 
