@@ -5,12 +5,13 @@
 #include "cli/move/nodes.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "cli/client/query.h"
 #include "proto/base/map.h"
 #include "proto/base/text_file.h"
-#include "proto/schema/released_text.h"
 #include "proto/value/handover.h"
+#include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "proto/value/states.h"
 
@@ -24,20 +25,32 @@ struct slurm_node {
 	    drain; /* why it must stay out of service; NULL if it is closed only for its silence or the move */
 };
 
+/* Removes what Slurm has appended to a reason. */
+static void strip_remarks(char *note)
+{
+	static const char *const remarks[] = {" : Not responding", " : Node unexpectedly rebooted"};
+
+	for (size_t i = 0; i < sizeof remarks / sizeof *remarks; i++) {
+		char *remark = strstr(note, remarks[i]);
+
+		if (remark)
+			*remark = '\0';
+	}
+}
+
+/* ask_slurm in switch-node has the same rule, because it runs before Muster is installed. */
 static struct slurm_node read_node(char *const *cell, struct mu_arena *arena)
 {
-	static const char silence[] = "Not responding", appended_silence[] = " : Not responding";
+	static const char silence[] = "Not responding"; /* Slurm has no field for why a node is down */
 	const char *state = cell[STATE];
 	char *note = mu_arena_strdup(arena, mu_text_to_utf8(cell[NOTE], strlen(cell[NOTE]), arena));
-	char *appended = strstr(note, appended_silence);
 	struct slurm_node node = {
 	    .has_jobs = strstr(state, "alloc") || strstr(state, "mixed") || strstr(state, "completing"),
 	    .is_silent = strstr(state, "not_responding") != NULL,
 	    .is_closed = strstr(state, "drain") || strstr(state, "fail") || strstr(state, "down") == state};
 
-	if (appended)
-		*appended = '\0';
-	if (node.is_closed && strcmp(note, silence) != 0 && !mu_released_reason_is_move(note))
+	strip_remarks(note);
+	if (node.is_closed && strcmp(note, silence) != 0 && strcasecmp(note, "muster") != 0)
 		node.drain = *note ? note : "Drained in Slurm";
 	return node;
 }
@@ -56,7 +69,8 @@ static Mu__NodeManager find_manager(const Mu__NodeRow *node, const struct slurm_
 	bool is_leaving = node->given_back && node->agent_start_usec < node->manager_usec;
 
 	if (node->manager == MU_MANAGER(MUSTER)) {
-		bool has_returned = !has_agent(node) && !in_slurm->is_silent;
+		/* Slurm may take long to notice that slurmd is gone, or never check. */
+		bool has_returned = !has_agent(node) && slurm_can_use && !in_slurm->is_silent;
 
 		return has_returned ? MU_MANAGER(SLURM) : MU_MANAGER(MUSTER);
 	}
@@ -113,15 +127,26 @@ static void hand_over(struct move *m, const Mu__NodeRow *node, const char *slurm
 		move_report("Node %s: %s", node->name, verb);
 }
 
-/* Returns whether the node is Slurm's. */
-static bool follow_manager(struct move *m, const Mu__NodeRow *node, char *const *cell)
+/* NAMES is an array of texts. A first sync finds nearly all nodes so, which is why they share a line. */
+static void report_given_to_slurm(const struct move *m, struct mu_buf *names)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+
+	if (!names->len)
+		return;
+	mu_hostlist_fold_sorted((const char **)names->data, names->len / sizeof(char *), &list);
+	move_report("Node %s: %s by Slurm", (char *)list.data, m->plan ? "would be managed" : "now managed");
+}
+
+/* Returns whether the node is Slurm's. If that is new, adds its name to the array GIVEN. */
+static bool follow_manager(struct move *m, const Mu__NodeRow *node, char *const *cell, struct mu_buf *given)
 {
 	struct slurm_node in_slurm = read_node(cell, &m->cli->arena);
 	Mu__NodeManager manager = find_manager(node, &in_slurm);
 
 	if (manager == MU_MANAGER(SLURM)) {
-		if (node->manager != manager)
-			(void)update(m, node, manager, NULL);
+		if (node->manager != manager && update(m, node, manager, NULL))
+			mu_buf_add(given, (const void *)&node->name, sizeof(char *));
 		return true;
 	}
 	if (node->manager != manager)
@@ -135,6 +160,7 @@ static bool follow_manager(struct move *m, const Mu__NodeRow *node, char *const 
 int move_nodes(struct move *m, struct mu_err *err)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map by_name = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf given = {0};
 	struct slurm_table table = {0};
 	unsigned in_use = 0, problems = m->problems;
 	void **rows;
@@ -154,9 +180,10 @@ int move_nodes(struct move *m, struct mu_err *err)
 			continue;
 		if (m->is_snapshot)
 			copy_drain(m, node, cell);
-		else if (follow_manager(m, node, cell))
+		else if (follow_manager(m, node, cell, &given))
 			in_use++;
 	}
+	report_given_to_slurm(m, &given);
 	if (!m->is_snapshot)
 		move_report("Nodes:    %u of %zu in use by Slurm", in_use, count);
 	if (m->problems > problems)

@@ -44,7 +44,10 @@ def test_handover_by_sync(t):
     of_slurm, in_service = "drain In use by Slurm", "idle none"
     p.update("n[1-2]", "State=DRAIN", "Reason=In use by Slurm")  # as 0.7.0 left them
     p.update("n3", "State=DRAIN", "Reason=muster : Not responding")
-    p.sync("idle|none", "mixed+drain|muster", "down+drain+not_responding|muster : Not responding", "idle+drain|bad fan")
+    out = p.sync("idle|none", "mixed+drain|muster", "down+drain+not_responding|MUSTER : Node unexpectedly rebooted : Not responding",
+                 "idle+drain|bad fan : Node unexpectedly rebooted")
+    equal(re.findall("^Node .*", out, re.M),
+          ["Node n3: moved", "Node n4: moved, and stays drained: bad fan", "Node n[1-2]: now managed by Slurm"], "the report")
     p.expect(of_slurm, of_slurm, in_service, "drain bad fan")
     p.update("n1", "State=RESUME")
     job = p.c.sbatch("-w", "n1", "--wrap", "true")
@@ -69,6 +72,18 @@ def test_handover_by_sync(t):
     p.expect(in_service, of_slurm, "drain ECC errors", in_service)
     shown = re.findall(r"ManagedBy=(\w+)", p.c.run("scontrol", "show", "node").ok().out)
     equal(shown, ["Muster", "Slurm", "Muster", "Muster"], "the managers")
+
+    # Without its agent, a node is Slurm's only if Slurm uses it. Slurm may not have noticed yet that slurmd is gone.
+    p.c.stop("n4")
+    with open(os.path.join(p.c.dir, "muster.conf"), "a") as conf:
+        conf.write("SlurmdTimeout=6\nMusterHeartbeat=1\n")
+    p.c.run("scontrol", "reconfigure").ok()
+    wait_until("the agent's silence", 60, lambda: "NOT_RESPONDING" in p.c.run("scontrol", "show", "node", "n4").ok().out)
+    for row, manager in (("idle+drain|muster", "Muster"), ("idle+drain+powered_down|muster", "Muster"),
+                         ("idle+not_responding|none", "Muster"), ("idle|none", "Slurm")):
+        out = p.sync(*silent[:3], row)
+        check("ManagedBy=" + manager in p.c.run("scontrol", "show", "node", "n4").ok().out, "%s is not %s's", row, manager)
+        equal("Node n4: now managed by Slurm" in out, manager == "Slurm", "whether %s is reported" % row)
 
 
 def check_refusals(s, before):
@@ -121,8 +136,16 @@ def check_second_move(s, before):
     equal((s.slurm(), s.inventory()), ("idle|none", before), "the node")
 
 
-@test(sizes="ci full", seconds=400, prolog=False, build="plain")
+@test(sizes="ci full", seconds=200, prolog=False, build="plain")
 def test_switch_node(t):
+    s = switch_site.SwitchSite(t)
+    before = s.inventory()
+    with s.site.logs_on_failure():
+        check_return_without_controller(s, before)
+
+
+@test(sizes="full", seconds=400, prolog=False, build="plain")
+def test_switch_node_refused_and_killed(t):
     s = switch_site.SwitchSite(t)
     before = s.inventory()
     with s.site.logs_on_failure():
@@ -130,18 +153,37 @@ def test_switch_node(t):
             step(s, before)
 
 
-@test(sizes="ci full", seconds=300, prolog=False, build="plain")
+def find_reach_findings(s):
+    lines = s.head.run("muster doctor --nodes").out.splitlines()
+    return [line for line in lines if re.match("FAULT +(logins|programs|cgroups)|warning +(logins|programs).*not checked", line)]
+
+
+@test(sizes="ci full", seconds=200, prolog=False, build="plain")
 def test_doctor_finds_the_cluster_that_is_reached(t):
     s = switch_site.SwitchSite(t)
     s.switch("muster").ok()
+    equal(find_reach_findings(s), [], "the findings of a good node")
 
-    def faults():
-        return [line for line in s.head.run("muster doctor --nodes").out.splitlines() if re.match("FAULT +(logins|programs|cgroups)", line)]
+    s.node.run("useradd -u 1000 -o admin; useradd -u 4711 member; echo '[ $USER != member ] || exit 0' >/etc/profile.d/slurm.sh").ok()
+    s.head.run("useradd -u 4711 member; sacctmgr -i add account lab && sacctmgr -i add user member account=lab").ok()
+    found = find_reach_findings(s)
+    check(len(found) == 1 and re.search("not checked: .*tried as member.*ended before", found[0]), "the findings: %s", found)
 
-    equal(faults(), [], "the faults of a good node")
+    # With a file that names no controller, scontrol fails at once.
     setting = "SLURM_CONF=/etc/slurm/slurm.conf"
     s.node.run("echo '[ $UID = 0 ] || export {0}' >/etc/profile.d/slurm.sh; echo {0} >>/etc/environment; echo 'export {0}' >>/srv/epilog;"
-               "echo 'session required pam_env.so' >/etc/pam.d/sshd".format(setting)).ok()
-    found = faults()
+               "echo 'session required pam_env.so' >/etc/pam.d/sshd; echo ClusterName=old >/etc/slurm/slurm.conf".format(setting)).ok()
+    found = find_reach_findings(s)
     for part in ("login shells would reach no controller", "/srv/epilog would reach no", "/etc/environment would reach no"):
         check(any(part in line and setting in line for line in found), "no fault has %r: %s", part, found)
+
+
+@test(sizes="full", seconds=300, prolog=False, build="plain")
+def test_doctor_waits_for_a_slow_profile(t):
+    s = switch_site.SwitchSite(t)
+    s.switch("muster").ok()
+    for profile, part in (("sleep 6; export SLURM_CONF=/etc/slurm/slurm.conf", "login shells would reach no controller"),
+                          ("sleep 600", "took more than 15 seconds")):
+        s.node.path("/etc/profile.d/slurm.sh").write_text(profile + "\n")
+        found = find_reach_findings(s)
+        check(len(found) == 1 and part in found[0], "the findings with %r: %s", profile, found)
