@@ -8,6 +8,8 @@ sys.path += [os.path.join(TOP, "tests/reference"), os.path.join(TOP, "tests/comp
 import dgx_checks  # noqa: E402
 import dgx_site  # noqa: E402
 import migration  # noqa: E402
+import migration_return  # noqa: E402
+import migration_site  # noqa: E402
 import reference_site  # noqa: E402
 import site_checks  # noqa: E402
 import story_checks  # noqa: E402
@@ -54,6 +56,13 @@ def test_reference_day(t):
 
 @test(sizes="full", seconds=900, **IN_GUEST)
 def test_reference_migration(t):
-    with reference_site.start("slurm", profile=migration.MigrationSite) as site:
+    with reference_site.start("slurm", profile=migration.ThreeNodeSite) as site:
         for stage in migration.STAGES:
+            stage(site)
+
+
+@test(sizes="full", seconds=900, **IN_GUEST)
+def test_reference_return(t):
+    with reference_site.start("slurm", profile=migration_site.MigrationSite) as site:
+        for stage in migration_return.STAGES:
             stage(site)

@@ -1,102 +1,24 @@
-"""The four stages of migrating-from-slurm.md at the reference site, by the page's own commands, while two teams keep submitting.
+"""The four stages of migrating-from-slurm.md, by the page's own commands, while two teams keep working.
 
-The site has two nodes, so the pilot gets n1. bob is of the pilot's team, and carol of the other."""
-import collections
-import pathlib
+The pilot gets n1 and n2. bob is of the pilot's team, and carol of the other."""
 import re
-import shlex
-import shutil
 import subprocess
-import textwrap
-import time
 
-import debs
-import reference_site
-import site_files
-from harness import TOP, check, equal
-from portable import cached, run
-from release_build import cache_directory
+import migration_teams as teams
+from harness import check, equal
+from migration_site import MUSTER, STEPS, MigrationSite
 
-PAGE = pathlib.Path(TOP, "deploy/docs/migrating-from-slurm.md")
-STEPS = {name: textwrap.dedent(text) for name, text in re.findall(r"<!-- step (\S+) -->\n\n((?:    .*\n)+)", PAGE.read_text())}
-MUSTER = ". /etc/muster/env.sh; "
-FILES = {
-    "etc/slurm/epilog.d/clean": """#!/bin/sh
-files=$(/usr/bin/find /dev/shm -type f -user "$SLURM_JOB_UID")
-/usr/bin/squeue -h -u "$SLURM_JOB_UID" -w "$SLURMD_NODENAME" -t R -o %A | /bin/grep -qvx "$SLURM_JOB_ID" || /bin/rm -f $files
-""",
-    "site/job": """#!/bin/bash -l
-#SBATCH --time=20
-touch /dev/shm/$SLURM_JOB_NAME
-[ -e /usr/sbin/muster-agent ] && system=muster || system=slurm
-srun sleep 1 && rm /dev/shm/$SLURM_JOB_NAME
-echo "$SLURM_JOB_NAME $system $?" >>/tmp/cluster/$USER.runs
-""",
-    "site/submit": """#!/bin/sh
-name=$USER-$(date +%s%N)
-echo $name >>/tmp/cluster/$USER.submitted
-sbatch --parsable -J $name "$@" /site/job 2>>/tmp/cluster/$USER.errors
-""",
-    "site/team": """#!/bin/sh
-until [ -e /tmp/cluster/stop ]; do
-    (if [ -e /tmp/cluster/$USER.pilot ] || [ -e /etc/profile.d/muster.sh ]; then . /etc/muster/env.sh; fi; /site/submit)
-    sleep 60
-done
-""",
-    # Kills a command and its children at the first line of output that matches.
-    "site/interrupt": """#!/bin/bash
-exec 3< <(exec setsid bash -c "$2" 2>&1)
-grep -qE "$1" <&3 && kill -KILL -- -$!
-""",
-    "etc/apt/sources.list": "deb [trusted=yes] file:/site/slurm ./\n"}
+PILOT = ("n1", "n2")
+BROKEN = "GPU 0 has ECC errors"
 
 
-def release_files():
-    with cached("release-files", debs.source_digest("")) as (path, stale):
-        if stale:
-            run("env", "DEB_BUILD_OPTIONS=noopt", TOP + "/deploy/build-release", "--arch", "x86_64", "--work-dir",
-                cache_directory() / "release-work", path)
-    run("sha256sum", "--check", "SHA256SUMS", cwd=path)
-    return path
+class ThreeNodeSite(MigrationSite):
+    nodes = (*PILOT, "n3")
+    hosts = ("login", *nodes)
 
-
-def slurm_repository():
-    """The packages of the site's Slurm, from the mirror that its root was made from."""
-    root = cache_directory() / "reference-slurm"
-    listed = run("dpkg-query", "--root", root, "-Wf", "${Package}=${Version} ", "*slurm*").split()
-    names = [name for name in listed if not name.endswith("=")]
-    with cached("reference-slurm-packages", " ".join(names)) as (path, stale):
-        if stale:
-            (path / "lists/partial").mkdir(parents=True)
-            apt = ["apt-get", "-oDir::Etc::SourceList=%s/etc/apt/sources.list" % root, "-oDir::Etc::SourceParts=/nonexistent",
-                   "-oDir::State::Lists=%s/lists" % path, "-oDir::Cache=%s/lists" % path]
-            run(*apt, "update")
-            run(*apt, "download", *names, cwd=path)
-            shutil.rmtree(path / "lists")
-            (path / "Packages").write_text(run("dpkg-scanpackages", ".", cwd=path))
-    return path
-
-
-class MigrationSite(reference_site.Site):
-    def make_files(self, packages):
-        super().make_files(packages)
-        top = self.directory / "files"
-        site_files.write(top, FILES)
-        shutil.copytree(release_files(), top / "shared/muster", ignore=shutil.ignore_patterns("*.rpm", "source-*", "muster-controller*"))
-        shutil.copytree(slurm_repository(), top / "site/slurm")
-
-    def step(self, name, user="root", host="login", interrupt=None, change=("", "")):
-        """With INTERRUPT, the step is first killed at a line of its output that matches."""
-        script, began = STEPS[name].replace(*change), time.monotonic()
-        if interrupt:
-            self.output(shlex.join(["/site/interrupt", interrupt, "set -e; " + script]), user, host, timeout=900)
-        ran = self.run("set -e; " + script, user, host, login=False, timeout=900).ok()
-        print("%s on %s, %d s:\n%s" % (name, host, time.monotonic() - began, (ran.out + ran.err)[-1500:]), flush=True)
-        return ran.out + ran.err
-
-    def check_neighbor(self, node):
-        job, answer = self.load("neighbor-" + node)
-        equal(self.ask_neighbor(node, job), answer, "the process and files of the neighbor on " + node)
+    def configuration(self, lines=()):
+        return super().configuration(["NodeName=n3 Sockets=1 CoresPerSocket=4 ThreadsPerCore=1 RealMemory=2000 Gres=gpu:a100:4",
+                                      "PartitionName=batch Nodes=n[1-3] Default=YES", *lines])
 
 
 class OpenSrun:
@@ -118,12 +40,6 @@ class OpenSrun:
         equal(self.child.returncode, 0, "the exit code of an open srun")
 
 
-def start_teams(site):
-    reference_site.on_each(reference_site.NODES, lambda node: site.output("apt-get update", host=node))
-    for user in ("bob", "carol"):
-        site.output("setsid --fork /site/team >/dev/null 2>&1 </dev/null", user)
-
-
 def look(site):
     job = site.output("sbatch --parsable --exclusive -t 5 --wrap true", "alice")
     site.step("look", "alice", interrupt="^Accounts")
@@ -135,54 +51,65 @@ def look(site):
 
 
 def pilot(site):
-    other = OpenSrun(site, "carol", "n2")
-    site.step("pilot", interrupt="^Written", change=("n[1-2]", "n1"))
-    site.run(STEPS["node"], "root", "n1").refused("still has jobs in Slurm")
-    out = " ".join(site.run("/opt/muster/bin/muster doctor --name n1", "root").out.split())
-    check("site programs would run Slurm's" in out and "login shells would" in out, "a host with both systems passes as a node: %s", out)
+    commands = "".join(STEPS[name] for name in ("pilot", "node", "node", "hand-over", "first-job")).splitlines()
+    check(len(commands) <= 10, "the pilot takes %d commands", len(commands))
+    other = OpenSrun(site, "carol", "n3")
+    site.step("pilot", interrupt="^Written")
+    for node in PILOT:
+        site.refused_step("node", "still has jobs", node)
     site.check_neighbors()
-    site.stop_neighbors(["n1"])
-    site.wait_for("squeue -h -w n1", "")
-    site.step("node", host="n1", interrupt="^Unpacking")
-    site.step("sync", interrupt="^(Accounts|Export)")
-    check("n1" in site.step("first-job", "bob").split(), "the first job did not run on n1")
+    site.stop_neighbors(PILOT)
+    site.wait_for("squeue -h -w n1,n2", "")
+    site.switch_nodes("node", PILOT, interrupt="^Unpacking")
+    site.step("hand-over", interrupt="^(Accounts|Export)")
+    check(set(PILOT) & set(site.step("first-job", "bob", login=True).split()), "the first job did not run on a node of the pilot")
+    check("in-slurm" in site.run("bash -lic true", "bob", terminal=True, login=False).ok().out, "bob is not told of the hand-over")
     other.close()
 
 
 def acceptance(site):
     """The site's GPUs have no driver, which is the one fault to find."""
-    out = site.run(MUSTER + "muster doctor --acceptance", "bob", timeout=900).out
-    equal((re.findall(r"^FAULT +(\S+)", out, re.M), "on n1: jobs run" in out), (["detection"], True), "the faults in " + out)
+    out = site.run("muster doctor --acceptance", "bob", timeout=900).out
+    equal((set(re.findall(r"^FAULT +(\S+)", out, re.M)), "jobs run" in out), ({"detection"}, True), "the faults in " + out)
 
 
 def check_pilot(site):
-    site.output("touch /tmp/cluster/bob.pilot; /opt/muster/bin/muster doctor --nodes")
-    equal(site.run("module use /etc/muster/modulefiles; module load muster; type -P srun; module unload muster; type -P srun", "bob").out,
+    equal(teams.wait_for_rounds(site), {"bob": {"slurm", "muster"}, "carol": {"slurm"}}, "the systems that old and new shells reach")
+    # Slurm adds these words to the reason when its SlurmdTimeout has passed.
+    site.wait_for("sinfo -hN -p batch -o %E | grep -c 'Not responding'", str(len(PILOT)))
+    site.output("sacctmgr -i add user dave account=physics")
+    site.step("hand-over")
+    equal(sorted(site.run("srun -Q -N2 hostname", "dave").ok().out.split()), list(PILOT), "a new member's job after a late sync")
+    site.output("/opt/muster/bin/muster doctor --nodes")
+    equal(site.run("module use /etc/muster/modulefiles; module load muster; type -P srun; module unload muster; type -P srun", "carol").out,
           "/opt/muster/bin/srun\n/usr/bin/srun\n", "the commands with and without the module")
-    site.check_neighbor("n2")
-    equal(site.output("cut -d' ' -f2- /tmp/cluster/carol.runs | sort -u; cat /tmp/cluster/carol.errors"), "slurm 0", "carol's jobs")
+    site.check_neighbor("n3")
+    equal(site.output("cat /tmp/cluster/carol.errors"), "", "the other team's errors")
 
 
 def switch(site):
-    own, other = OpenSrun(site, "bob", "n1", MUSTER), OpenSrun(site, "carol", "n2")
+    own = OpenSrun(site, "bob", "n1", MUSTER)
     check("step_extern" in site.output("ssh n1 cat /proc/self/cgroup", "bob"), "PAM has not adopted a login")
-    for host in reference_site.HOSTS:
-        site.output("cat >>/etc/slurm/slurm.conf", host=host, input=STEPS["slurm-settings"])
-    site.output("scontrol reconfigure")
-    site.wait_for("squeue -h -t PD 2>&1", "")
-    site.step("widen")
-    small, wide, _ = site.output("/site/submit; /site/submit -N2; /site/submit -H", "bob").split()
-    site.save("moved", small)
-    site.wait_for("sacct -nXP -o JobID -j " + wide, wide)
-    check("Job %s: stays in Slurm: the nodes" % wide in site.step("move", interrupt=": moved "), "a job has moved before its nodes")
-    site.check_neighbor("n2")
-    other.close()
-    site.stop_neighbors(["n2"])
-    site.wait_for("squeue -h -w n2", "")
-    site.step("node", host="n2")
-    check("Job %s: moved" % wide in site.step("finish"), "a job has not followed its nodes")
-    site.wait_for(MUSTER + "sacct -nXP -o State -j " + wide, "COMPLETED")
+    site.run("/opt/muster/bin/muster import slurm --queue", "root", login=False).refused()
+    site.step("everybody")
+    equal(teams.wait_for_rounds(site), dict.fromkeys(teams.USERS, {"slurm", "muster"}), "the systems that old and new shells reach")
+    site.check_neighbor("n3")
+    site.stop_neighbors(["n3"])
+    # These cannot start in Slurm, which has one node.
+    wide = site.output("sbatch --parsable -N3 --wrap 'exit 1'", "alice")
+    handlers = site.output("for kind in afterok afternotok; do sbatch --parsable --kill-on-invalid-dep=yes -d $kind:%s --wrap true; done"
+                           % wide, "alice").split()
+    site.step("close")
+    site.wait_for("squeue -h -t R,CG", "")
+    site.step("node", host="n3")
+    moved = re.findall(r"^Job (\d+): moved", site.step("finish"), re.M)
+    check({wide, *handlers} <= set(moved), "the jobs %s and %s are not among the moved ones", wide, handlers)
+    site.wait_for(MUSTER + "sacct -nXP -o State -j %s | cut -d' ' -f1" % ",".join([wide, *handlers]), "FAILED\nCANCELLED\nCOMPLETED")
+    site.run("scancel " + wide, "alice", login=False).refused("Unable to contact")
     own.close()
+    site.save("moved", wide)
+    site.output(MUSTER + "for job in %s; do scontrol release $job || true; done" % " ".join(moved))
+    teams.wait_until_seen(site, set(moved) - {wide, *handlers})
 
 
 def without_directory(site):
@@ -195,16 +122,21 @@ def without_directory(site):
 
 def go_back(site):
     own = OpenSrun(site, "bob", "n1", MUSTER)
-    site.output(MUSTER + "sacctmgr -i add account new; sacctmgr -i add user dave account=new; rm -f /tmp/cluster/bob.pilot")
-    site.output(MUSTER + "/site/submit -d afterok:$(/site/submit -H)", "bob")
-    site.step("return", interrupt=": returned")
-    site.step("accounts")
-    equal(site.output("sacctmgr -nP show assoc user=dave format=Account"), "new", "the new account in Slurm")
-    site.run("set -e; " + STEPS["node-back"], "root", "n1").refused("still has jobs in Muster")
+    site.output(MUSTER + "sacctmgr -i add account new; sacctmgr -i add user dave account=new; "
+                "scontrol update NodeName=n2 State=DRAIN Reason='%s'" % BROKEN)
+    site.remove_mirror()
+    site.step("hand-back")
+    teams.finish_rounds(site)
+    site.refused_step("node-back", "still has jobs in Muster", "n1")
+    site.refused_step("remove", "unfinished jobs")
     own.close()
+    site.output(MUSTER + "scontrol update NodeName=n[1-3] ManagedBy=Slurm")
     site.wait_for(MUSTER + "squeue -h -t R,CG", "")
-    site.step("node-back", host="n1", interrupt="^Unpacking")
-    site.step("node-back", host="n2")
+    site.switch_nodes("node-back", site.nodes, interrupt="^Unpacking")
+    site.step("return", interrupt=": returned")
+    equal(site.output("sacctmgr -nP show assoc user=dave account=new format=Account"), "new", "the new account in Slurm")
+    equal(site.output("sinfo -hN -p batch -t drain -o '%N %E'"), "n2 " + BROKEN, "the drained nodes in Slurm")
+    site.check_nodes_are_as_they_were()
 
 
 def cpu_seconds(text):
@@ -212,22 +144,23 @@ def cpu_seconds(text):
 
 
 def settle(site):
-    check("; 0 unfinished in Muster" in site.step("return"), "jobs are left in Muster")
-    site.output("touch /tmp/cluster/stop; squeue -h -u bob -t PD -o %i | xargs -r scontrol release")
+    equal(teams.wait_for_rounds(site, 1), dict.fromkeys(teams.USERS, {"slurm"}), "the systems that shells reach")
+    site.output("touch /tmp/cluster/stop")
+    teams.finish_rounds(site)
+    site.output("squeue -h -t PD -o %i | xargs -r scontrol release")
     site.wait_for("squeue -h", "")
     site.wait_for("sacct -anX -s R", "")
-    runs = [line.split() for line in site.output("cat /tmp/cluster/*.runs").splitlines()]
-    equal(sorted((name, code) for name, _, code in runs),
-          sorted((name, "0") for name in site.output("cat /tmp/cluster/*.submitted").split()), "the runs and their results")
-    check("COMPLETED in Muster on n1" in site.output("sacct -nXP -o AdminComment -j " + site.load("moved")), "Slurm's copy has no note")
+    for user in teams.USERS:
+        site.output("/site/team-round results", user)
+    jobs = teams.judge(site)
+    check("FAILED in Muster" in site.output("sacct -nXP -o AdminComment -j " + site.load("moved")), "Slurm's record lacks the real result")
     usage = "sacct -anXDP -S now-1days -o CPUTimeRAW"
     in_slurm, in_muster = cpu_seconds(site.output(usage)), cpu_seconds(site.output("grep '|cpu|' /root/back/usage.txt"))
-    site.step("sync")
+    site.output("/opt/muster/bin/muster import slurm --sync")
     equal(cpu_seconds(site.output(MUSTER + usage)), in_slurm + in_muster, "CPU seconds in the merged history")
-    charged = site.output(MUSTER + "sacct -anXDP -S now-1days -E now -s CD -o JobName | grep -E '^(bob|carol)-'")
-    equal(sorted(charged.split()), sorted(name for name, *_ in runs), "the jobs that were charged")
+    charged = site.output(MUSTER + "sacct -anXDP -S now-1days -E now -s CD,F -o JobName | grep -E '^(bob|carol)-'")
+    equal(sorted(charged.split()), sorted(name for name, job in jobs.items() if job.runs), "the jobs that were charged")
     site.step("remove")
-    print("runs: %s; CPU seconds: %d in Slurm, %d in Muster" % (dict(collections.Counter(row[1] for row in runs)), in_slurm, in_muster))
 
 
-STAGES = (start_teams, look, pilot, acceptance, check_pilot, switch, without_directory, go_back, settle)
+STAGES = (teams.start, look, pilot, acceptance, check_pilot, switch, without_directory, go_back, settle)

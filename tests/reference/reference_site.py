@@ -40,6 +40,9 @@ def write_command(path, text, mode):
 class Site:
     """A profile is a subclass."""
 
+    nodes = NODES
+    hosts = HOSTS
+
     def __init__(self, directory):
         self.directory = directory
         self.software = self.load("software")
@@ -91,8 +94,8 @@ class Site:
             return True
         wait_until("%r from %s on %s" % (expected, script, host), WAIT_SEC, matches, 2)
 
-    def write(self, path, text, mode=0o644, hosts=HOSTS):
-        on_each(hosts, lambda host: self.output(write_command(path, text, mode), host=host))
+    def write(self, path, text, mode=0o644, hosts=None):
+        on_each(hosts or self.hosts, lambda host: self.output(write_command(path, text, mode), host=host))
 
     def configuration(self, lines=()):
         return site_files.configuration(lines)
@@ -107,16 +110,16 @@ class Site:
         commands = ["cd /etc/slurm"] + ["rm -f " + shlex.quote(name) for name in old if name not in new]
         commands += [write_command(name, text, site_files.mode_of(text)) for name, text in new.items()
                      if name == "slurm.conf" or text != old.get(name)]
-        on_each(HOSTS, lambda host: self.output("\n".join(commands), host=host))
+        on_each(self.hosts, lambda host: self.output("\n".join(commands), host=host))
         self.save("configuration", new)
         if restart:
             self.output("systemctl restart slurmctld")
-            on_each(NODES, lambda node: self.output("systemctl restart slurmd", host=node))
+            on_each(self.nodes, lambda node: self.output("systemctl restart slurmd", host=node))
         self.output("scontrol reconfigure")
         self.wait_for_nodes()
 
     def wait_for_nodes(self):
-        self.wait_for("sinfo -ahN -o '%N %t' | sed -nE 's/ (idle|mix|alloc)-?$//p' | sort -u", "\n".join(NODES))
+        self.wait_for("sinfo -ahN -o '%N %t' | sed -nE 's/ (idle|mix|alloc)-?$//p' | sort -u", "\n".join(self.nodes))
 
     def power_on(self, host):
         self.output("setsid --fork /site/power-on {0} {1} >/dev/console 2>&1 </dev/null\n"
@@ -129,9 +132,9 @@ class Site:
         self.output("kill -RTMIN+4 $(</run/{0}.pid); while [ -e /run/{0}.pid ]; do sleep 1; done".format(host), host="storage")
 
     def reboot(self, *hosts):
-        """Reboots HOSTS, or all three. The nodes among them get new neighbors."""
-        hosts = hosts or HOSTS
-        nodes = [host for host in hosts if host in NODES]
+        """Reboots self.hosts, or all. The nodes among them get new neighbors."""
+        hosts = hosts or self.hosts
+        nodes = [host for host in hosts if host in self.nodes]
         self.stop_neighbors(nodes)
         on_each(hosts, self.power_off)
         on_each(hosts, self.power_on)
@@ -142,27 +145,27 @@ class Site:
         self.output("systemctl start slurmctld")
 
     def install(self):
-        on_each(HOSTS, self.power_on)
-        on_each(HOSTS, lambda host: self.output("/site/install %s %s" % (shlex.quote(self.software), host), host=host, timeout=900))
+        on_each(self.hosts, self.power_on)
+        on_each(self.hosts, lambda host: self.output("/site/install %s %s" % (shlex.quote(self.software), host), host=host, timeout=900))
         self.output("echo 1 | tee /sys/devices/system/cpu/cpu[1-3]/online", host="storage")
         self.start_controllers()
-        on_each(NODES, lambda node: self.output("systemctl start slurmd", host=node))
+        on_each(self.nodes, lambda node: self.output("systemctl start slurmd", host=node))
         self.wait_for_nodes()
         self.output("; ".join("sacctmgr -i " + words for words in ACCOUNTS))
         self.wait_for("sbatch --test-only --wrap true && echo accepted", "accepted", "neighbor")
-        self.start_neighbors()
+        self.start_neighbors(self.nodes)
 
     def ask_neighbor(self, node, job):
         return self.output("echo 1<>/tmp/neighbor-{0}.in; cat /tmp/neighbor-{0}.out".format(job), "neighbor", node, timeout=60)
 
-    def start_neighbors(self, nodes=NODES):
+    def start_neighbors(self, nodes):
         def start_one(node):
             job = self.output("sbatch --parsable -J neighbor --mem=100 -w %s --wrap 'srun /site/neighbor'" % node, "neighbor")
             self.output("until [ -e /tmp/neighbor-%s.in ]; do sleep 1; done" % job, host=node)
             self.save("neighbor-" + node, [job, self.ask_neighbor(node, job)])
         on_each(nodes, start_one)
 
-    def stop_neighbors(self, nodes=NODES):
+    def stop_neighbors(self, nodes):
         if nodes:
             self.output("scancel -u neighbor -w " + ",".join(nodes))
             self.wait_for("squeue -ah -u neighbor -w %s 2>&1" % ",".join(nodes), "")
@@ -172,7 +175,7 @@ class Site:
         with open(self.directory / "neighbors.lock", "a") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             queue = self.output("squeue -ah -t all -u neighbor -o '%i %T %N'").splitlines()
-            for node in NODES:
+            for node in self.nodes:
                 job, answer = self.load("neighbor-" + node)
                 check("%s RUNNING %s" % (job, node) in queue, "the neighbor's job %s on %s was harmed: %s", job, node, queue)
                 equal(self.ask_neighbor(node, job), answer, "the process and files of the neighbor on " + node)
@@ -180,7 +183,7 @@ class Site:
     def reset(self):
         """Removes what a test added to the site programs, ends all jobs but the neighbors', and resumes the nodes."""
         self.output("for node in %s; do rm -f /disk/$node/root/etc/slurm/{%s}.d/*; done"
-                    % (" ".join(NODES), ",".join(site_files.SITE_PROGRAMS)), host="storage")
+                    % (" ".join(self.nodes), ",".join(site_files.SITE_PROGRAMS)), host="storage")
         self.wait_for("jobs=$(squeue -ah -o '%F %u' | sed '/ neighbor$/d; s/ .*//'); echo $jobs; [ -z \"$jobs\" ] || scancel $jobs", "")
         self.output("for node in $(sinfo -ahN -t drain,down,fail -o %N | sort -u); do scontrol update nodename=$node state=resume; done")
         self.wait_for_nodes()
@@ -188,7 +191,7 @@ class Site:
     def logs(self):
         script = "systemctl --failed --no-legend; journalctl -q -n 25; tail -n 25 /var/log/slurm/*.log"
         texts = ["== console\n" + (self.directory / "console").read_text()[-2000:]]
-        for host in HOSTS:
+        for host in self.hosts:
             with contextlib.suppress(Failed):
                 texts.append("== %s\n%s" % (host, self.run(script, "root", host, timeout=30, login=False).out))
         return "\n".join(texts)

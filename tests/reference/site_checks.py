@@ -148,7 +148,7 @@ def run(site, names, checks=CHECKS):
         except Failed as failure:
             print("    %s: failed: %s" % (name, failure), flush=True)
             failed.append("%s: %s" % (name, failure))
-            site.stop_neighbors()
+            site.stop_neighbors(NODES)
             site.reset()
-            site.start_neighbors()
+            site.start_neighbors(NODES)
     return failed

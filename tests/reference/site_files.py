@@ -6,7 +6,7 @@ import ldap_site
 from portable import run
 
 HERE = pathlib.Path(__file__).resolve().parent
-ADDRESSES = {"storage": "192.0.2.1", "login": "192.0.2.2", "n1": "192.0.2.11", "n2": "192.0.2.12"}
+ADDRESSES = {"storage": "192.0.2.1", "login": "192.0.2.2", "n1": "192.0.2.11", "n2": "192.0.2.12", "n3": "192.0.2.13"}
 # Each user has a group of the same name and ID.
 USERS = {"alice": 20001, "bob": 20002, "carol": 20003, "dave": 20004, "neighbor": 20005, "First.Last@ad.example.org": 20006}
 GROUPS = {"physics": (30001, ["alice", "bob"]), "chemistry": (30002, ["alice", "carol", "neighbor"])}
