@@ -50,14 +50,15 @@ def from_switch(site):
     site.switch_nodes("node", site.nodes)
     ran, waiting = site.output("sbatch --parsable --wrap 'echo ran >>runs'; sbatch --parsable -b now+1day --wrap 'echo waited >>runs'",
                                "carol").split()
-    site.step("close")
-    site.step("finish")
+    site.step("close", login=True)
+    site.step("finish", login=True)
     site.wait_for(MUSTER + "sacct -nXP -o State -j " + ran, "COMPLETED")
     lose_controller_and_mirror(site)
 
+    site.start_slurm()
     site.step("hand-back")
-    site.switch_nodes("node-back", site.nodes)
     report = site.step("return-alone")
+    site.switch_nodes("node-back", site.nodes)
     check("Job %s: returned held (carol): it has probably run" % ran in report, "the job that has run is not named: %s", report)
     site.step("remove")
     site.output("scontrol update JobId={0} StartTime=now; scontrol release {0}".format(waiting), "carol")

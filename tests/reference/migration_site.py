@@ -4,6 +4,7 @@ import re
 import shlex
 import shutil
 import textwrap
+import threading
 import time
 
 import debs
@@ -66,6 +67,13 @@ def slurm_repository():
 
 
 class MigrationSite(reference_site.Site):
+    booting = threading.Lock()
+
+    def power_on(self, host):
+        """One at a time, because SSSD never becomes ready if its helper starts too slowly."""
+        with self.booting:
+            super().power_on(host)
+
     def configuration(self, lines=()):
         return super().configuration(["SlurmdTimeout=%d" % SLURMD_TIMEOUT_SEC, *STEPS["slurm-settings"].splitlines(), *lines])
 
@@ -86,6 +94,10 @@ class MigrationSite(reference_site.Site):
             self.output("apt-get update; dpkg -i /site/site-health.deb", host=node)
             self.save("state-" + node, self.output(NODE_STATE, host=node))
         reference_site.on_each(self.nodes, prepare)
+
+    def start_slurm(self):
+        self.output("systemctl start slurmdbd; until sacctmgr list cluster; do sleep 3; done; systemctl start slurmctld")
+        self.wait_for("sinfo -ho %a | sort -u", "up")
 
     def connect_mirror(self):
         self.output("ln -s /site/slurm /tmp/cluster/mirror")
