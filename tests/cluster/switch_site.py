@@ -46,6 +46,7 @@ stop) rm -f /run/$unit.active; while [ $unit = muster-agent ] && pkill -x $unit;
 esac
 """
 SCONTROL = r"""#!/bin/bash
+[ "$*" != "show config" ] || exec printf '%s\n' 'AuthInfo  = (null)' 'SlurmUser = root(0)'
 state=$(cut -d'|' -f1 /srv/slurm-node)
 case $3 in
 State=RESUME) echo "idle|none" ;;
