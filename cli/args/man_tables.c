@@ -96,6 +96,25 @@ static const struct limit limits[] = {
 #include "proto/value/limits.def"
 };
 
+enum {
+#define MU_LIMIT_PLAIN(id, ...) LIMIT_##id,
+#define MU_LIMIT_TRES(id, ...) LIMIT_##id,
+#include "proto/value/limits.def"
+	LIMIT_COUNT,
+};
+
+static const struct {
+	uint32_t assoc, qos;
+} license_reasons[LIMIT_COUNT] = {
+#define MU_LICENSE_REASONS(id, assoc, qos) [LIMIT_##id] = {REASON_##assoc, REASON_##qos},
+#include "proto/value/limit_reasons.def"
+};
+
+static const uint32_t renamed_reasons[LIMIT_COUNT] = {
+#define MU_RENAMED_REASONS(id, qos) [LIMIT_##id] = REASON_##qos,
+#include "proto/value/limit_reasons.def"
+};
+
 static void put_entry(const char *term, const char *description, FILE *out)
 {
 	fputs(".TP\n.B ", out);
@@ -137,21 +156,29 @@ static void put_states(FILE *out)
 #undef MU_JOB_STATE
 }
 
+static void put_limit_reason(const struct limit *limit, const char *owner, uint32_t reason,
+			     const char *resource, FILE *out)
+{
+	if (reason == REASON_None)
+		return;
+	fprintf(out, ".TP\n.B %s\nThe job would violate the %s limit \\fB%.*s\\fR%s:\n",
+		mu_job_reason_word(reason), owner, (int)strcspn(limit->names, " "), limit->names, resource);
+	cli_roff_line(out, limit->description);
+}
+
 /* A per-resource limit has consecutive reason numbers from FIRST, in the order that limits.def specifies. */
 static void put_limit_reasons(const struct limit *limit, const char *owner, uint32_t first, FILE *out)
 {
-	static const char *const resources[] = {
-	    " on CPUs",		 " on memory",
-	    " on nodes",	 " on GPUs or other generic resources",
-	    " on billing units", " on another resource, such as a license"};
-	uint32_t count = limit->per_resource ? sizeof resources / sizeof *resources : 1;
+	static const char *const resources[] = {" on CPUs",	     " on memory",
+						" on nodes",	     " on GPUs or other generic resources",
+						" on billing units", " on another resource"};
 
-	for (uint32_t i = 0; i < count && first != REASON_None; i++) {
-		fprintf(out, ".TP\n.B %s\nThe job would violate the %s limit \\fB%.*s\\fR%s:\n",
-			mu_job_reason_word(first + i), owner, (int)strcspn(limit->names, " "), limit->names,
-			limit->per_resource ? resources[i] : "");
-		cli_roff_line(out, limit->description);
+	if (!limit->per_resource || first == REASON_None) {
+		put_limit_reason(limit, owner, first, "", out);
+		return;
 	}
+	for (uint32_t i = 0; i < sizeof resources / sizeof *resources; i++)
+		put_limit_reason(limit, owner, first + i, resources[i], out);
 }
 
 static void put_reasons(FILE *out)
@@ -163,11 +190,20 @@ static void put_reasons(FILE *out)
 #include "proto/value/why.def"
 	fputs(".SS Association and QOS limits\nThese limits are set with \\fBsacctmgr\\fR(1).\n", out);
 	for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {
-		if (strchr(limits[i].owners, 'A'))
-			put_limit_reasons(&limits[i], "association", limits[i].assoc_reason, out);
-		if (strchr(limits[i].owners, 'Q'))
-			put_limit_reasons(&limits[i], "QOS", limits[i].qos_reason, out);
+		const struct limit *limit = &limits[i];
+
+		if (strchr(limit->owners, 'A'))
+			put_limit_reasons(limit, "association", limit->assoc_reason, out);
+		put_limit_reason(limit, "association", license_reasons[i].assoc, " on a license", out);
+		put_limit_reasons(limit, "QOS", renamed_reasons[i], out);
+		if (strchr(limit->owners, 'Q') && !renamed_reasons[i])
+			put_limit_reasons(limit, "QOS", limit->qos_reason, out);
+		put_limit_reason(limit, "QOS", license_reasons[i].qos, " on a license", out);
 	}
+	fputs(".SS Reasons of a cluster below feature version 9\n", out);
+	for (size_t i = 0; i < LIMIT_COUNT; i++)
+		if (renamed_reasons[i])
+			put_limit_reasons(&limits[i], "QOS", limits[i].qos_reason, out);
 }
 
 static void put_limits(FILE *out)

@@ -18,18 +18,14 @@ static const struct reasons first_reasons[SCH_LIMITS] = {
 #include "proto/value/limits.def"
 };
 
-/* Slurm has none for MaxTRESPerNode. */
 static const struct reasons license_reasons[SCH_LIMITS] = {
-    [SCH_LIMIT_GRP_TRES] = {REASON_AssocGrpLicense, REASON_QOSGrpLicense},
-    [SCH_LIMIT_GRP_TRES_MINS] = {REASON_AssocGrpLicenseMinutes, REASON_QOSGrpLicenseMinutes},
-    [SCH_LIMIT_GRP_TRES_RUN_MINS] = {REASON_AssocGrpLicenseRunMinutes, REASON_QOSGrpLicenseRunMinutes},
-    [SCH_LIMIT_MAX_TRES_JOB] = {REASON_AssocMaxLicensePerJob, REASON_QOSMaxLicensePerJob},
-    [SCH_LIMIT_MAX_TRES_MINS_JOB] = {REASON_AssocMaxLicenseMinutesPerJob, REASON_QOSMaxLicenseMinutesPerJob},
-    [SCH_LIMIT_MAX_TRES_USER] = {.qos = REASON_QOSMaxLicensePerUser},
-    [SCH_LIMIT_MAX_TRES_ACCOUNT] = {.qos = REASON_MaxLicensePerAccount},
-    [SCH_LIMIT_MAX_TRES_RUN_MINS_USER] = {.qos = REASON_MaxLicenseRunMinsPerUser},
-    [SCH_LIMIT_MAX_TRES_RUN_MINS_ACCOUNT] = {.qos = REASON_MaxLicenseRunMinsPerAccount},
-    [SCH_LIMIT_MIN_TRES_JOB] = {.qos = REASON_QOSMinLicense},
+#define MU_LICENSE_REASONS(id, assoc, qos) [SCH_LIMIT_##id] = {REASON_##assoc, REASON_##qos},
+#include "proto/value/limit_reasons.def"
+};
+
+static const uint16_t renamed_reasons[SCH_LIMITS] = {
+#define MU_RENAMED_REASONS(id, qos) [SCH_LIMIT_##id] = REASON_##qos,
+#include "proto/value/limit_reasons.def"
 };
 
 static uint32_t reason_at(const struct sch_spot *s, struct reasons reasons)
@@ -67,9 +63,7 @@ uint32_t sch__limit_reason(const struct sch_state *st, const struct sch_spot *s,
 
 	if (of_license && st->accounts.policy.licences >> tres & 1)
 		return of_license;
-	if (limit == SCH_LIMIT_MAX_TRES_RUN_MINS_USER)
-		first = REASON_MaxCpuRunMinsPerUser;
-	if (limit == SCH_LIMIT_MAX_TRES_RUN_MINS_ACCOUNT)
-		first = REASON_MaxCpuRunMinsPerAccount;
+	if (renamed_reasons[limit])
+		first = renamed_reasons[limit];
 	return first + kind_of(st, tres);
 }

@@ -44,6 +44,9 @@ def main():
             owner = "Q" if first.startswith("QOS") else "A"
             if owner in tres.group(2):
                 given |= {by_number[number[first] + k] for k in range(KINDS)}
+    later = open(os.path.join(top, "proto/value/limit_reasons.def")).read()
+    for of_licenses in re.findall(r"(?m)^MU_LICENSE_REASONS\(\w+, (\w+), (\w+)\)", later):
+        given |= set(of_licenses)
     given = {name for name in given if not REPLACED.fullmatch(name)} | {name for name in word if "RunMinsPer" in name}
     stories = "".join(open(path).read() for path in glob.glob(os.path.join(top, "tests/sched/scenarios/*.scn")))
     provoked = set(re.findall(r"reason=(\w+)", re.sub(r"(?m)^\s*#.*", "", stories)))
