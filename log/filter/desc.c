@@ -1,6 +1,7 @@
 /* log/filter/desc.c: see desc.h. Each field is a row of a table, with the functions that read and write it. */
 #include "log/filter/desc.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <time.h>
@@ -533,7 +534,12 @@ static struct value assoc_qos(struct desc *d, bool only_default)
 
 	question.has_default_qos = question.default_qos = only_default;
 	question.user = d->job ? d->job->user : d->call->author->user;
-	question.account = d->spec->account ? d->spec->account : d->call->default_account;
+	question.account = d->call->default_account;
+	if (d->spec->account) { /* Accounts are stored in lower case. */
+		question.account = mu_arena_strdup(d->arena, d->spec->account);
+		for (char *c = question.account; *c; c++)
+			*c = (char)tolower((unsigned char)*c);
+	}
 	question.partition = d->spec->n_partition == 1 ? d->spec->partition[0] : NULL;
 	ProtobufCBinaryData list = channel_ask(&question, d->arena)->blob;
 
