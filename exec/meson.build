@@ -23,7 +23,7 @@ exec_dep = declare_dependency(link_with: exec_lib, dependencies: [exec_pb_dep, p
 
 stepd_src = files(
   'stepd/shepherd.c', 'stepd/shepherd_blame.c', 'stepd/shepherd_budget.c', 'stepd/shepherd_bundle.c', 'stepd/shepherd_common.c',
-  'stepd/shepherd_children.c',
+  'stepd/shepherd_children.c', 'stepd/shepherd_memory_limit.c',
   'stepd/exec_failure.c', 'stepd/shepherd_container.c', 'stepd/shepherd_control.c', 'stepd/shepherd_flow.c', 'stepd/shepherd_group.c',
   'stepd/shepherd_device.c', 'stepd/shepherd_hooks.c', 'stepd/shepherd_image.c', 'stepd/shepherd_libpmi.c', 'stepd/shepherd_login.c', 'stepd/shepherd_oom.c',
   'stepd/shepherd_output.c', 'stepd/shepherd_overrun.c', 'stepd/shepherd_pam.c', 'stepd/shepherd_pmi.c', 'stepd/shepherd_pmix.c', 'stepd/shepherd_rootless.c',
@@ -86,7 +86,7 @@ agent_exe = executable('muster-agent',
     'agent/device_check.c', 'agent/gpu_errors.c', 'agent/gpu_health.c', 'agent/gpu_memory.c', 'agent/gpu_start.c', 'agent/gpu_store.c', 'agent/gpu_process.c', 'agent/self_check.c', 'agent/spool_wait.c', 'agent/step_kill.c', 'agent/timeouts.c', 'agent/runtime/kernel_check.c', 'agent/launch/site_files.c',
     'agent/launch/foreign_env.c', 'agent/launch/job_groups.c', 'agent/launch/run_health.c', 'agent/launch/run_energy.c', 'agent/launch/run_gpus.c', 'agent/launch/hang_watch.c',
     'agent/launch/idle_watch.c',
-    'agent/launch/job_sockets.c',
+    'agent/launch/job_sockets.c', 'agent/launch/memory_limit.c',
     'agent/launch/part_report.c', 'agent/launch/phase_report.c', 'agent/launch/pmix_order.c', 'agent/launch/progress_file.c', 'agent/launch/run_progress.c',
     'agent/agent_reload.c', 'agent/config_changes.c', 'agent/host_check.c', 'agent/output_reader.c', 'agent/output_requests.c', 'agent/agent_caller.c', 'agent/agent_extern.c', 'agent/launch/agent_x11.c',
     'agent/broadcast_requests.c', 'agent/runtime/client_process.c', 'broadcast/copy.c', 'broadcast/receiver.c',

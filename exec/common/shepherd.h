@@ -49,6 +49,8 @@ enum exe_shepherd_kind {
 	 * does not send it. */
 	EXE_SHEPHERD_STARTED = 77,
 	EXE_SHEPHERD_NODE_FAILED = 78, /* the name of a node of the job, for srun. */
+	/* u64 resident bytes, u64 virtual bytes or 0, u32 seconds between samples */
+	EXE_SHEPHERD_MEMORY_LIMIT = 79,
 	EXE_PMIX_ENV = 76,	  /* muster-pmix and the shepherd: see exec/stepd/pmix.c */
 	EXE_PMIX_FENCE = 77,
 	EXE_PMIX_ABORT = 78,

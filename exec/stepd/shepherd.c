@@ -33,6 +33,7 @@
 #include "exec/stepd/shepherd_group.h"
 #include "exec/stepd/shepherd_hooks.h"
 #include "exec/stepd/shepherd_image.h"
+#include "exec/stepd/shepherd_memory_limit.h"
 #include "exec/stepd/shepherd_oom.h"
 #include "exec/stepd/shepherd_output.h"
 #include "exec/stepd/shepherd_overrun.h"
@@ -247,7 +248,7 @@ static void finish(struct shep_step *s)
 		m.has_start_failed = m.start_failed = end.failure == MU_FAILURE_STEP_START;
 		m.has_node_shut_down = m.node_shut_down = end.node_shut_down;
 		m.has_tasks_started = m.tasks_started = s->task_started && !s->failure;
-		m.has_kill_step = m.kill_step = s->aborted || (s->order->oom_kill_step && usage.oom_kills);
+		m.has_kill_step = m.kill_step = s->aborted || s->memory_limit.has_killed || (s->order->oom_kill_step && usage.oom_kills);
 		m.has_abort_code = s->aborted;
 		m.abort_code = s->abort_code;
 		MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
@@ -296,6 +297,8 @@ static int timeout_msec(struct shep_step *s)
 		due = shep_oom_due(s);
 	if (shep_slow_reader_due(s) < due)
 		due = shep_slow_reader_due(s);
+	if (shep_memory_limit_due(s) < due)
+		due = shep_memory_limit_due(s);
 	if (shep_usage_due(s) < due)
 		due = shep_usage_due(s);
 	for (size_t i = 0; i < s->task_count; i++)
@@ -332,6 +335,7 @@ static void act_on_time(struct shep_step *s)
 	shep_flow_timer(s, now);
 	shep_usage_timer(s, now);
 	shep_oom_timer(s, now);
+	shep_memory_limit_timer(s, now);
 	shep_control_timer(s, now);
 	shep_slow_reader_timer(s, now);
 	bool waits = s->clear_pid && now < s->clear_boot_usec;

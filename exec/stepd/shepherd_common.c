@@ -98,6 +98,11 @@ void shep_say_cancelled(struct shep_step *s)
 		say_end(s, END_CANCEL);
 }
 
+void shep_say_killed(struct shep_step *s)
+{
+	say_end(s, END_CANCEL);
+}
+
 static void notify_ending(struct shep_step *s, uint32_t cause)
 {
 	uint8_t payload[4];

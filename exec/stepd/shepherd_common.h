@@ -8,6 +8,8 @@ void shep_say(struct shep_step *s, const char *format, ...) __attribute__((forma
 void shep_say_line(struct shep_step *s, const char *line); /* without a prefix */
 /* "*** STEP ... CANCELLED AT", at most once, for a step whose tasks are about to get SIGTERM or SIGKILL. */
 void shep_say_cancelled(struct shep_step *s);
+/* The same for a step or script that its step daemon kills. */
+void shep_say_killed(struct shep_step *s);
 /* Tells srun and each sattach. */
 void shep_notify(struct shep_step *s, enum stream_notice notice, struct mu_view payload);
 /* Runs the state machine on s->facts, and does STEP_DO_TERMINATE. Returns any other action, which is the main loop's. */

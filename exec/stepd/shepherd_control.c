@@ -12,6 +12,7 @@
 #include "exec/common/shepherd.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_control.h"
+#include "exec/stepd/shepherd_memory_limit.h"
 #include "exec/stepd/shepherd_output.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/common/spool.h"
@@ -181,6 +182,9 @@ static void take_frame(struct shep_step *s, struct shep_peer *p, const struct st
 			int64_t sec = (int64_t)mu_get_be64(f->payload.data);
 			s->facts.deadline_usec = sec > 0 ? s->start_boot_usec + sec * 1000000 : 0;
 		}
+		break;
+	case EXE_SHEPHERD_MEMORY_LIMIT:
+		shep_memory_limit_set(s, f->payload);
 		break;
 	case EXE_SHEPHERD_ASK:
 		answer_state(s, p);

@@ -371,7 +371,8 @@ static void take_limits(struct shep_plan *p)
 		size_t len = strcspn(name, "=");
 		for (size_t k = 0; name[len] && k < LIMITS; k++)
 			if (strlen(limit_row[k].name) == len && memcmp(limit_row[k].name, name, len) == 0) {
-				const char *value = name + len + 1 + (name[len + 1] == 'U');
+				p->is_hard[k] = name[len + 1] == 'H';
+				const char *value = name + len + 1 + (name[len + 1] == 'U' || p->is_hard[k]);
 				p->limit[k] = strtoull(value, &end, 10);
 				p->limited[k] = end > value && *end == 0;
 			}
@@ -380,7 +381,7 @@ static void take_limits(struct shep_plan *p)
 	p->env[kept] = NULL;
 }
 
-/* Soft limits only, and never above the hard ones of this node. */
+/* Soft limits only, unless they are marked, and never above the hard ones of this node. */
 static void set_limits(const struct shep_plan *p)
 {
 	for (size_t k = 0; k < LIMITS; k++) {
@@ -389,7 +390,9 @@ static void set_limits(const struct shep_plan *p)
 		if (!p->limited[k] || getrlimit(resource, &now))
 			continue;
 		struct rlimit wanted = {p->limit[k] < now.rlim_max ? p->limit[k] : now.rlim_max, now.rlim_max};
-		if (wanted.rlim_cur != now.rlim_cur)
+		if (p->is_hard[k])
+			wanted.rlim_max = wanted.rlim_cur;
+		if (wanted.rlim_cur != now.rlim_cur || p->is_hard[k])
 			setrlimit(resource, &wanted);
 	}
 }

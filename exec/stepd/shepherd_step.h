@@ -102,7 +102,7 @@ struct shep_plan {
 	int launch_fd; /* in a task's process: its end of shep_task.launch_fd */
 	char **argv, **env;
 	size_t env_count;
-	bool limited[SHEP_LIMITS];
+	bool limited[SHEP_LIMITS], is_hard[SHEP_LIMITS];
 	rlim_t limit[SHEP_LIMITS];
 	struct mu_multiprog prog; /* of a step with several programs */
 	char **more;		  /* words behind its file: every task gets them */
@@ -137,6 +137,14 @@ struct shep_budget {
 	bool is_exceeded, has_killed;
 };
 
+/* See shepherd_memory_limit.h. */
+struct shep_memory_limit {
+	uint64_t resident_bytes, virtual_bytes;
+	int64_t interval_usec; /* 0: there is no limit */
+	int64_t due_boot_usec;
+	bool has_killed;
+};
+
 struct shep_step {
 	struct mu_arena arena;
 	Mu__StepOrder *order;
@@ -150,6 +158,7 @@ struct shep_step {
 	const struct rlimit *pam_limits; /* UsePAM: one for each resource; NULL without */
 	struct shep_pmi_step *pmi;
 	struct shep_budget budget;
+	struct shep_memory_limit memory_limit;
 	bool cleared;	 /* what its containers leave is, or was, taken away */
 	pid_t clear_pid; /* by this process; 0: none */
 	int64_t clear_boot_usec;

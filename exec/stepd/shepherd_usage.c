@@ -142,7 +142,7 @@ static void look_at(void *arg, pid_t pid)
 	}
 }
 
-static void sample(struct shep_step *s)
+void shep_usage_sample(struct shep_step *s)
 {
 	for (size_t i = 0; i < s->task_count; i++)
 		s->task[i].now = (struct shep_use){0};
@@ -175,7 +175,7 @@ void shep_usage_gpus(struct shep_step *s, struct mu_view bytes)
 		gpu->no_utilization = false;
 	s->gpu = gpu;
 	if (s->gpu)
-		sample(s);
+		shep_usage_sample(s);
 }
 
 int64_t shep_usage_due(const struct shep_step *s)
@@ -188,7 +188,7 @@ void shep_usage_timer(struct shep_step *s, int64_t now_boot_usec)
 	if (now_boot_usec < shep_usage_due(s))
 		return;
 	if (s->sample_boot_usec)
-		sample(s);
+		shep_usage_sample(s);
 	s->sample_pause_usec = s->sample_pause_usec ? 2 * s->sample_pause_usec : SAMPLE_FIRST_USEC;
 	if (s->sample_pause_usec > (int64_t)s->order->sample_sec * 1000000)
 		s->sample_pause_usec = (int64_t)s->order->sample_sec * 1000000;
@@ -275,7 +275,7 @@ void shep_usage(struct shep_step *s, Mu__Usage *ret)
 {
 	struct exe_cgroup_usage u;
 	shep_group_usage(s, by_process(s), &u);
-	sample(s);
+	shep_usage_sample(s);
 	put_cpu(s, &u, ret);
 	ret->has_oom_kills = 1;
 	ret->oom_kills = u.oom_kills;

@@ -6,6 +6,8 @@
 
 /* The beginning of /proc/PID/FILE as a text; its length, 0 where the process is gone. */
 size_t shep_read_proc(pid_t pid, const char *file, char *out, size_t cap);
+/* Measures the living processes, into the field NOW of each task. */
+void shep_usage_sample(struct shep_step *s);
 /* What was used so far; RET borrows from S until the next call. */
 void shep_usage(struct shep_step *s, Mu__Usage *ret);
 /* Waits for one process that has ended, without blocking, and counts what it used. Its id, or 0. */

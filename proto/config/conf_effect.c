@@ -247,17 +247,6 @@ static void report_lost_confinement(struct conf *c)
 				   "write ConstrainCores=yes and ConstrainRAMSpace=yes in cgroup.conf");
 }
 
-static void report_unenforced_memory(struct conf *c)
-{
-	bool is_confined = mu_cgroup_conf_is_on(c->config, MU_KEY_ConstrainRAMSpace) &&
-			   !mu_cgroup_conf_is_disabled(c->config);
-
-	if (conf__list_has(mu_conf_JobAcctGatherParams(c->config), "OverMemoryKill") && !is_confined)
-		conf__tell(c, MU_CONF_UNPROTECTED, "JobAcctGatherParams=OverMemoryKill",
-			   "Muster limits memory only with cgroups; add task/cgroup to TaskPlugin and write "
-			   "ConstrainRAMSpace=yes in cgroup.conf, or remove this option");
-}
-
 void conf__report_effects(struct conf *c)
 {
 	const Mu__Config *config = c->config;
@@ -268,7 +257,6 @@ void conf__report_effects(struct conf *c)
 	report_words(c, MU_KEY_JobSubmitPlugins);
 	report_jobcomp(c);
 	report_lost_confinement(c);
-	report_unenforced_memory(c);
 	report_single_threads(c);
 	report_stored_text(c);
 	if (!mu_conf_gathers_energy(config))

@@ -20,6 +20,7 @@
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/launch/foreign_env.h"
 #include "exec/agent/launch/job_cgroup.h"
+#include "exec/agent/launch/memory_limit.h"
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/launch/run_energy.h"
 #include "exec/hardware/gpu_meter.h"
@@ -204,6 +205,7 @@ void agent_env_words(const struct agent *a, const struct agent_attempt *t, struc
 	    .node = a->node,
 	    .conf_path = a->conf_path,
 	    .oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live),
+	    .vsize_percent = (uint32_t)mu_conf_VSizeFactor(a->live),
 	    .nvidia_variable = mu_conf_SlurmctldParameters_export_nvidia_visible_devices(a->live),
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
 	    .mpi_params = mu_conf_stored(a->live, MU_KEY_MpiParams),
@@ -595,6 +597,7 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	s->daemon = stream_fd >= 0 || t->reuses ? DAEMON_STAYS : DAEMON_EXITS;
 	if (s->daemon == DAEMON_STAYS && !again)
 		agent_spare_wish(s);
+	memory_limit_send(a, t, s);
 	*ret = s;
 	diag_debug("job %u step %s: muster-shepherd pid %d", order->job, word, s->pid);
 	return 0;

@@ -209,6 +209,12 @@ static const char *below(const char *path, const char *name, struct mu_arena *ar
 	return path && name ? mu_arena_printf(arena, "%s%s", path, name) : name;
 }
 
+/* PERCENT of MIB in bytes, marked as a hard limit. */
+static const char *hard_limit(struct env_list *l, uint64_t mib, uint32_t percent)
+{
+	return mu_arena_printf(l->arena, "H%llu", (unsigned long long)((mib << 20) * percent / 100));
+}
+
 static void put_table(struct env_list *l, const Mu__AttemptOrder *o, const struct exe_env_words *w,
 		      const Mu__StepOrder *step)
 {

@@ -25,6 +25,7 @@ struct exe_env_words {
 	bool open_devices; /* jobs see every device of the node: theirs are named by the node's numbers */
 	bool pack;	   /* CR_Pack_Nodes */
 	bool oom_kill_step; /* TaskPluginParam=OOMKillStep */
+	uint32_t vsize_percent; /* VSizeFactor */
 	bool nvidia_variable; /* NVIDIA_VISIBLE_DEVICES is set */
 	const Mu__StepAsk *ask;			   /* of a step; else NULL */
 	const char *cpu_bind_type, *cpu_bind_list; /* of a step; NULL: its tasks are not bound */
