@@ -2,6 +2,7 @@
 #include "exec/stepd/shepherd_memory_limit.h"
 
 #include <inttypes.h>
+#include <signal.h>
 
 #include "exec/common/spool.h"
 #include "exec/stepd/shepherd_common.h"
@@ -43,6 +44,7 @@ static void kill_step(struct shep_step *s, const char *what, uint64_t used_bytes
 		shep_say(s, EXCEEDED);
 	shep_say_killed(s);
 	shep_fail(s, END_NONE, EXCEEDED);
+	shep_signal(s, SIGKILL, false); /* First, because shep_end sends SIGTERM. */
 	shep_end(s, cause, 0, true);
 }
 
