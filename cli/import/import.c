@@ -17,7 +17,12 @@
 #include "cli/import/sandbox.h"
 #include "cli/import/sync.h"
 #include "cli/import/upload.h"
+#include "cli/move/back.h"
+#include "cli/move/forward.h"
 #include "cli/move/move.h"
+#include "cli/move/nodes.h"
+#include "cli/move/reservations.h"
+#include "cli/move/saved.h"
 #include "cli/move/snapshot.h"
 #include "cli/sacctmgr/import_accounts.h"
 #include "log/client/progress.h"
@@ -27,20 +32,20 @@ static const char usage[] =
     "       muster import slurm --pilot [--account LIST] [--into DIR]\n"
     "       muster import slurm --sync [--from TIME] [--plan]\n"
     "       muster import slurm --hand-over LIST|--hand-back LIST [--plan]\n"
-    "       muster import slurm --queue [--plan] [--accept-ambiguous]\n"
+    "       muster import slurm --queue [--from TIME] [--plan] [--accept-ambiguous]\n"
     "       muster import slurm --return [--plan] [--into DIR | --without-muster]\n"
     "       muster import slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE]\n"
     "                           [--jobs FILE]... [--plan] [--skip-bad-lines]\n"
     "Migrate from Slurm, or back. Each command can be repeated; see muster-import(1).\n"
     "  --look DIR        copy Slurm's history and queue into a sandbox, without root\n"
     "  --pilot           derive /etc/muster/muster.conf from Slurm's configuration\n"
-    "  --sync            copy Slurm's accounts, finished jobs, drains and reservations,\n"
-    "                    and take the nodes that it has drained with the reason muster\n"
+    "  --sync            copy Slurm's accounts, finished jobs and reservations, and take\n"
+    "                    the nodes that have an agent, and are empty and closed in Slurm\n"
     "  --hand-over LIST  admit these accounts, or all, and switch their members' new\n"
     "                    shells on this host to Muster; their jobs finish in Slurm\n"
     "  --hand-back LIST  switch those shells back\n"
-    "  --queue           the final switch: stop Slurm, and take its pending jobs\n"
-    "  --return          give the pending jobs back to Slurm\n"
+    "  --queue           the final switch: sync, stop Slurm, and take its pending jobs\n"
+    "  --return          give the accounts and pending jobs of a closed Muster to Slurm\n"
     "  --without-muster  return the moved jobs, held, when Muster's controllers are lost\n"
     "  --account LIST    the accounts that --pilot admits\n"
     "  --from TIME       start of the history to copy (default: now-90days)\n"
@@ -55,7 +60,7 @@ static const char usage[] =
     "  --time-zone ZONE  the zone of dates in --jobs files, such as Europe/Berlin\n"
     "  --export-command  print the sacct command that exports the jobs\n"
     "  --plan, --check   show what would be done, and change nothing\n"
-    "  --max-removals N  let --sync or --return remove up to N accounting records\n"
+    "  --max-removals N  let a sync or a return remove up to N accounting records\n"
     "  --skip-bad-lines  warn about bad lines of --jobs and import the others\n"
     "  --slurm-bin DIR   Slurm's commands (default: /usr/bin)\n"
     "  --slurm-conf FILE its configuration (default: /etc/slurm/slurm.conf)\n"
@@ -71,7 +76,6 @@ struct options {
 	bool check, skip_bad_lines, export_command, help, queue, pilot;
 	struct move move;
 	struct sync_options sync;
-	struct protection protection;
 };
 
 /* Reads the option at WORDS[*AT], and moves *AT to its last word. */
@@ -120,11 +124,18 @@ static int read_option(struct options *o, size_t count, char **words, size_t *at
 		}
 		if (*known[i].value)
 			return mu_fail(err, MU_EINVAL, "%s is given twice", known[i].name);
-		*known[i].value = word[len] ? word + len + 1 : *at + 1 < count ? words[++*at] : "";
-		o->job_files += o->jobs[o->job_files] != NULL;
-		return **known[i].value
-			   ? 0
-			   : mu_fail(err, MU_EINVAL, "option '%s' requires an argument", known[i].name);
+		const char *value = "";
+
+		if (word[len])
+			value = word + len + 1;
+		else if (*at + 1 < count)
+			value = words[++*at];
+		if (!*value)
+			return mu_fail(err, MU_EINVAL, "option '%s' requires an argument", known[i].name);
+		*known[i].value = value;
+		if (o->jobs[o->job_files])
+			o->job_files++;
+		return 0;
 	}
 	bool is_selection =
 	    len > 2 && (strncmp(word, "--partition", len) == 0 || strncmp(word, "--user", len) == 0);
@@ -166,9 +177,10 @@ static int check_options(const struct options *o, bool has_source, struct mu_err
 	     "--conf is for a trial cluster: add --into DIR, or omit it to import into this cluster"},
 	    {o->check && (o->into || o->look || o->pilot),
 	     "--plan and --check cannot be combined with --into, --look or --pilot"},
-	    {o->sync.max_removals && !m->without_jobs && !m->back,
-	     "--max-removals is for --sync and --return"},
-	    {o->since && !o->look && !m->without_jobs, "--from is for --look and --sync"},
+	    {o->sync.max_removals && !m->without_jobs && !o->queue && !m->back,
+	     "--max-removals is for --sync, --queue and --return"},
+	    {o->since && !o->look && !m->without_jobs && !o->queue,
+	     "--from is for --look, --sync and --queue"},
 	    {m->accounts && !o->pilot, "--account is for --pilot; " NO_SELECTION},
 	    {m->without_muster && !m->back, "--without-muster is for --return"},
 	};
@@ -239,117 +251,207 @@ static int import_jobs(struct cli *c, struct spool *s, struct mu_err *err)
 	return 0;
 }
 
-/* The path of an unnamed file that lasts as long as this process, or NULL. */
-static const char *temporary_file(struct mu_arena *arena)
+/* An unnamed file that lasts as long as this process. */
+static int temporary_file(struct mu_arena *arena, const char **ret_path, struct mu_err *err)
 {
 	char *path =
 	    mu_arena_printf(arena, "%s/muster.XXXXXX", getenv("TMPDIR") ? getenv("TMPDIR") : "/var/tmp");
 	int fd = mkostemp(path, O_CLOEXEC);
 
-	return fd < 0 || unlink(path) ? NULL : mu_arena_printf(arena, "/proc/%d/fd/%d", getpid(), fd);
+	*ret_path = mu_arena_printf(arena, "/proc/%d/fd/%d", getpid(), fd);
+	if (fd < 0 || unlink(path))
+		return mu_fail(err, MU_EIO, "cannot create a temporary file: %m; set TMPDIR");
+	return 0;
 }
 
-/* Gives O the files that --look and --sync import. */
-static int read_slurm(struct move *m, struct options *o, struct mu_err *err)
+/* Writes the finished jobs of a running Slurm to a temporary file, which it adds to S. ACCOUNTS and QOS name further
+ * files to write, or are NULL. */
+static int export_slurm(struct move *m, const struct options *o, const char *accounts, const char *qos,
+			struct spool *s, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf columns = {0};
-	const char *since = o->since ? o->since : "now-90days";
+	const char *since = o->since ? o->since : "now-90days", *jobs;
 
-	if (o->look) {
-		if (move_read_config(m, err) || sandbox_claim(m->cli, o->look, err))
-			return err->code;
-		o->into = mu_arena_printf(&m->cli->arena, "%s/" SANDBOX_OF_LOOK, o->look);
-		o->conf = o->conf ? o->conf : m->slurm_conf;
-	}
-	if (protection_read(m, NULL, &o->protection, err) ||
-	    (!o->look && protection_check(m, &o->protection, err)))
+	if (temporary_file(&m->cli->arena, &jobs, err))
 		return err->code;
-	o->sync.without_coordinators = o->protection.disables_coordinators;
-	if (!m->slurm_has_database)
-		return 0;
-	if (o->look) {
-		o->accounts = temporary_file(&m->cli->arena);
-		o->qos = temporary_file(&m->cli->arena);
-	}
-	o->jobs[o->job_files++] = temporary_file(&m->cli->arena);
-	if (!o->jobs[0] || (o->look && (!o->accounts || !o->qos)))
-		return mu_fail(err, MU_EIO, "cannot create a temporary file: %m; set TMPDIR");
 	for (enum export_column i = 0; i < EXPORT_COLUMNS; i++)
 		mu_buf_printf(&columns, "%s%s", i ? "," : "", export_column_name(i));
-	move_report("Reading:  Slurm's accounts, and its jobs since %s", since);
+	move_report("Reading:  Slurm's jobs since %s", since);
 	progress_begin("Waiting for Slurm's database");
-	int code = move_script(
-	    m, WORDS("import-export", since, (char *)columns.data, o->jobs[0], o->accounts, o->qos), err);
+	int code =
+	    move_script(m, WORDS("import-export", since, (char *)columns.data, jobs, accounts, qos), err);
 
 	progress_end();
-	return code;
+	return code ? code : spool_add(s, m->cli, jobs, err);
 }
 
-static int import(struct cli *c, struct options *o, struct sandbox *sandbox, struct mu_err *err)
+static int64_t first_usec_of(const struct spool *s)
+{
+	int64_t now_usec = cli_now_usec();
+
+	return s->runs && s->first_usec < now_usec ? s->first_usec : now_usec;
+}
+
+static void describe_sandbox(struct cli *c, struct sandbox *sandbox, const struct spool *s)
+{
+	sandbox_describe(c, sandbox, first_usec_of(s), s->runs ? s->last_usec : cli_now_usec());
+}
+
+static int import_files(struct cli *c, const struct options *o, struct sandbox *sandbox, struct mu_err *err)
 {
 	MU_CLEANUP(spool_done)
 	struct spool s = {
 	    .skip_bad_lines = o->skip_bad_lines, .columns = o->columns, .time_zone = o->time_zone};
-	int64_t now_usec = cli_now_usec();
-	struct move move = o->move;
-	bool tries_filter =
-	    o->conf != NULL; /* It runs the site's code, so --look does not do that unasked. */
 
-	move.cli = c;
-	move.plan = o->check;
-	move.is_snapshot = o->look != NULL;
-	if (o->pilot)
-		return pilot_configure(&move, o->into ? o->into : "/etc/muster", err);
-	if (o->hand_over)
-		return move_hand_over(&move, "over", o->hand_over, err);
-	if (o->hand_back)
-		return move_hand_over(&move, "back", o->hand_back, err);
-	if (o->queue && move_has_stopped_slurm(&move))
-		return move_run(&move, err);
-	bool moves = o->queue || move.back || move.without_jobs;
-	int code = moves ? move_check(&move, err) : 0;
-
-	if (!code && move.back) {
-		const char *const *words =
-		    WORDS("import-records", o->into, spawn_find("muster", ":", &c->arena));
-
-		if (!move.without_muster && sync_accounts(&move, o->sync, err))
+	for (size_t i = 0; i < o->job_files; i++)
+		if (spool_add(&s, c, o->jobs[i], err))
 			return err->code;
-		code = move_run(&move, err);
-		return o->into && move_script(&move, words, err) ? err->code : code;
-	}
-	if (!code && (o->look || move.without_jobs))
-		code = read_slurm(&move, o, err);
-	for (size_t i = 0; i < o->job_files && !code; i++)
-		code = spool_add(&s, c, o->jobs[i], err);
-	int64_t first_usec = s.runs && s.first_usec < now_usec ? s.first_usec : now_usec;
-	if (!code && o->look)
-		sandbox_discard(c, &(struct sandbox){.dir = o->into, .is_new = true});
-	if (!code && o->into)
-		code = sandbox_open(c, o->into, o->conf, first_usec, sandbox, err);
-	if (!code && o->look)
-		code = sandbox_configure(c, protection_lines(&move, &o->protection), err);
-	if (!code && move.without_jobs)
-		code = sync_accounts(&move, o->sync, err);
-	if (!code && (o->accounts || o->qos))
-		code = mgr_import_accounts(c, o->accounts, o->qos, o->check, err);
-	if (!code && o->job_files)
-		print_export(&s, o->look || move.without_jobs);
-	if (!code && o->job_files && !o->check)
-		code = import_jobs(c, &s, err);
-	if (!code && o->look)
-		code = move_snapshot(&move, err);
-	if (!code && moves)
-		code = move_run(&move, err);
-	if (!code && o->conf) {
+	if (o->into && sandbox_open(c, o->into, o->conf, first_usec_of(&s), sandbox, err))
+		return err->code;
+	if ((o->accounts || o->qos) && mgr_import_accounts(c, o->accounts, o->qos, o->check, err))
+		return err->code;
+	if (o->job_files)
+		print_export(&s, false);
+	if (o->job_files && !o->check && import_jobs(c, &s, err))
+		return err->code;
+	if (o->conf) {
 		const Mu__Config *config = import_print_differences(o->conf, &c->arena).config;
 
-		if (config && tries_filter)
+		if (config)
 			filter_trial_run(c, sandbox, o->conf, config, &s);
 	}
-	if (!code && o->into)
-		sandbox_describe(c, sandbox, first_usec, s.runs ? s.last_usec : now_usec);
-	return code;
+	if (o->into)
+		describe_sandbox(c, sandbox, &s);
+	return 0;
+}
+
+/* It does not try the submit filter, which would run the site's code unasked. */
+static int look(struct move *m, const struct options *o, struct sandbox *sandbox, struct mu_err *err)
+{
+	MU_CLEANUP(spool_done) struct spool s = {.skip_bad_lines = o->skip_bad_lines};
+	struct cli *c = m->cli;
+	const char *dir = mu_arena_printf(&c->arena, "%s/" SANDBOX_OF_LOOK, o->look);
+	const char *accounts = NULL, *qos = NULL;
+	struct protection protection = {0};
+
+	m->is_snapshot = true;
+	if (move_read_config(m, err) || sandbox_claim(c, o->look, err) ||
+	    protection_read(m, NULL, &protection, err))
+		return err->code;
+	if (m->slurm_has_database &&
+	    (temporary_file(&c->arena, &accounts, err) || temporary_file(&c->arena, &qos, err) ||
+	     export_slurm(m, o, accounts, qos, &s, err)))
+		return err->code;
+	const char *conf = o->conf ? o->conf : m->slurm_conf;
+
+	sandbox_discard(c, &(struct sandbox){.dir = dir, .is_new = true});
+	if (sandbox_open(c, dir, conf, first_usec_of(&s), sandbox, err) ||
+	    sandbox_configure(c, protection_lines(m, &protection), err))
+		return err->code;
+	if (m->slurm_has_database) {
+		if (mgr_import_accounts(c, accounts, qos, false, err))
+			return err->code;
+		print_export(&s, true);
+		if (import_jobs(c, &s, err))
+			return err->code;
+	}
+	if (move_snapshot(m, err))
+		return err->code;
+	const Mu__Config *config = import_print_differences(conf, &c->arena).config;
+
+	if (config && o->conf)
+		filter_trial_run(c, sandbox, conf, config, &s);
+	describe_sandbox(c, sandbox, &s);
+	return 0;
+}
+
+/* The accounts come first, so that a revocation does not depend on the export of the jobs. */
+static int copy_from_slurm(struct move *m, const struct options *o, struct mu_err *err)
+{
+	MU_CLEANUP(spool_done) struct spool s = {.skip_bad_lines = o->skip_bad_lines};
+	struct sync_options options = o->sync;
+	struct protection protection = {0};
+
+	if (protection_read(m, NULL, &protection, err) || protection_check(m, &protection, err))
+		return err->code;
+	options.without_coordinators = protection.disables_coordinators;
+	if (sync_accounts(m, options, err))
+		return err->code;
+	if (m->slurm_has_database) {
+		if (export_slurm(m, o, NULL, NULL, &s, err))
+			return err->code;
+		print_export(&s, true);
+		if (!m->plan && import_jobs(m->cli, &s, err))
+			return err->code;
+	}
+	if (move_reservations(m, err) || move_nodes(m, err))
+		return err->code;
+	return m->plan ? 0 : move_hand_over(m, "refresh", NULL, err);
+}
+
+static int run_sync(struct move *m, const struct options *o, struct mu_err *err)
+{
+	if (move_check(m, err) || copy_from_slurm(m, o, err))
+		return err->code;
+	return move_result(m, err);
+}
+
+static int run_queue(struct move *m, const struct options *o, struct mu_err *err)
+{
+	if (move_has_stopped_slurm(m)) {
+		move_report("Slurm:    was stopped by an earlier --queue");
+	} else {
+		if (move_check(m, err) || move_check_switch(m, err) || import_files(m->cli, o, NULL, err) ||
+		    copy_from_slurm(m, o, err) || move_forward(m, err))
+			return err->code;
+		if (m->plan || m->problems)
+			return move_result(m, err);
+	}
+	if (move_saved_submit(m, err) || move_result(m, err))
+		return err->code;
+	return m->plan ? 0 : move_hand_over(m, "finish", NULL, err);
+}
+
+static int run_return(struct move *m, const struct options *o, struct mu_err *err)
+{
+	const char *muster = spawn_find("muster", ":", &m->cli->arena);
+
+	if (move_check(m, err))
+		return err->code;
+	if (m->without_muster)
+		return move_back_without_muster(m, err) ? err->code : move_result(m, err);
+	if (!m->plan && move_check_return(m, err))
+		return err->code;
+	if (sync_accounts(m, o->sync, err))
+		return err->code;
+	int code = move_back(m, err);
+
+	if (o->into && move_script(m, WORDS("import-records", o->into, muster), err))
+		return err->code;
+	return code ? code : move_result(m, err);
+}
+
+static int import(struct cli *c, const struct options *o, struct sandbox *sandbox, struct mu_err *err)
+{
+	MU_CLEANUP(move_done) struct move m = o->move;
+
+	m.cli = c;
+	m.plan = o->check;
+	if (o->look)
+		return look(&m, o, sandbox, err);
+	if (o->pilot)
+		return pilot_configure(&m, o->into ? o->into : "/etc/muster", err);
+	if (o->hand_over)
+		return move_hand_over(&m, "over", o->hand_over, err);
+	if (o->hand_back)
+		return move_hand_over(&m, "back", o->hand_back, err);
+	if (!o->queue && !m.back && !m.without_jobs)
+		return import_files(c, o, sandbox, err);
+	if (move_lock(err))
+		return err->code;
+	if (o->queue)
+		return run_queue(&m, o, err);
+	return m.back ? run_return(&m, o, err) : run_sync(&m, o, err);
 }
 
 int muster_import(struct cli *c, size_t count, char **words)

@@ -1,10 +1,11 @@
 /* See back.h.
  *
- * A job of which Slurm has no copy gets one first.
- * The first pass gives each copy the job's present hold and dependency, marks it as returning, and holds the job here.
- * The second plans again, since jobs may have started meanwhile. It cancels the job here, and only then releases the
- * copy. All are held before any is cancelled, because that satisfies afterany.
- * The copies of the other jobs are cancelled, since their owners would take them for the jobs. */
+ * This cluster is closed, so no job starts in it. Owners may still cancel jobs on either side.
+ *
+ *   1. A moved job whose copy has been cancelled is cancelled here. Any other job without a copy gets one.
+ *   2. Each copy gets the job's present hold and dependency, and is marked as returning. The job gets the copy's ID.
+ *   3. Each job is cancelled here, and only then is its copy released.
+ *   4. The copies of jobs that have ended are cancelled. Those of jobs that stay are kept for a later return. */
 #include "cli/move/back.h"
 
 #include <string.h>
@@ -15,9 +16,13 @@
 #include "cli/client/people.h"
 #include "cli/client/query.h"
 #include "cli/move/copy.h"
+#include "cli/move/crontabs.h"
 #include "cli/move/depend.h"
+#include "cli/move/saved.h"
+#include "proto/base/compare.h"
 #include "proto/schema/pb.h"
 #include "proto/value/array.h"
+#include "proto/value/returned.h"
 #include "proto/value/states.h"
 
 /* Tasks that have ended do not keep the rest of their array from returning. */
@@ -28,21 +33,13 @@ static void set_aside_ended(struct queue_job *j)
 	for (size_t i = 0; i < j->own_count; i++) {
 		Mu__JobRow *row = j->own[i];
 
-		if (row->array_job && mu_job_state_ended(row->state) && !queue_is_returned(row))
+		if (row->array_job && mu_job_state_ended(row->state) && !mu_job_returned_as(row))
 			continue;
 		j->own[i] = j->own[kept];
 		j->own[kept++] = row;
 	}
 	j->ended_count = kept ? j->own_count - kept : 0;
 	j->own_count -= j->ended_count;
-}
-
-static int read_own(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
-{
-	int code = queue_read_own(m, q, j, err);
-
-	set_aside_ended(j);
-	return code;
 }
 
 /* Cancels in Slurm the tasks of ROW. */
@@ -96,7 +93,7 @@ static const char *obstacle_of(const struct queue_job *j)
 	for (size_t i = 0; i < j->own_count; i++) {
 		const Mu__JobRow *row = j->own[i];
 
-		if (queue_is_returned(row))
+		if (mu_job_returned_as(row))
 			continue;
 		if (row->state != JOB_PENDING || j->started)
 			return "it has started";
@@ -119,7 +116,12 @@ static int open_dependency(const Mu__JobRow *row, struct mu_arena *arena, struct
 /* The job of ROW, which is added to Q if Slurm does not have it. */
 static struct queue_job *job_of(struct queue *q, const Mu__JobRow *row)
 {
-	uint32_t family = row->array_job ? row->array_job : row->het_job, id = family ? family : row->id;
+	uint32_t id = row->id;
+
+	if (row->array_job)
+		id = row->array_job;
+	else if (row->het_job)
+		id = row->het_job;
 	struct queue_job *j = queue_find(q, id);
 
 	if (!j) {
@@ -203,40 +205,7 @@ static int plan(const struct move *m, struct queue *q, Mu__JobRow ***ret_rows, s
 	return 0;
 }
 
-static int prepare(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
-{
-	const char *id = mu_arena_printf(&q->arena, "%u", j->own_id);
-	struct mu_depends list;
-
-	if (j->stage != STAGE_RETURNING) {
-		j->hold = hold_of(j->own[0]);
-		if (open_dependency(j->own[0], &q->arena, &list, err))
-			return err->code;
-		for (size_t i = 0; i < list.count; i++) {
-			const struct queue_job *parent = queue_find(q, list.item[i].job);
-
-			if (parent)
-				list.item[i].job = parent->id;
-		}
-		if (queue_mark(
-			m, j, STAGE_RETURNING,
-			mu_arena_printf(&q->arena, "Dependency=%s", move_depend_print(&list, &q->arena)),
-			err))
-			return err->code;
-	}
-	/* If it has just started or ended, the second pass finds that. */
-	if (j->own[0]->state == JOB_PENDING && own_scontrol(m, WORDS("hold", id), err)) {
-		struct mu_err why = *err;
-
-		if (read_own(m, q, j, err))
-			return err->code;
-		*err = why;
-		return obstacle_of(j) ? 0 : err->code;
-	}
-	return 0;
-}
-
-static int cancel_here(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
+static int ask_cancel(const struct move *m, struct queue_job *j, struct mu_err *err)
 {
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__KillAsk ask = MU__KILL_ASK__INIT;
@@ -248,15 +217,87 @@ static int cancel_here(const struct move *m, struct queue *q, struct queue_job *
 	ask.signal = &signal;
 	request.ask_case = MU__REQUEST__ASK_KILL;
 	request.kill = &ask;
-	if (read_own(m, q, j, err))
+	return m->plan ? 0 : cli_ask(m->cli, &request, &reply, err);
+}
+
+/* J has come from Slurm, whose queue lacks its copy. An array's last pending tasks have the array's own ID. */
+static int follow_lost_copy(struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
+{
+	const char *id = mu_arena_printf(&q->arena, "%u", j->own_id), *why = NULL;
+	char *rest;
+
+	if (slurm_run(m, WORDS("sacct", "--jobs", id, "-XnP", "--format=JobIDRaw,State"), &q->arena, &rest,
+		      err))
 		return err->code;
-	/* An administrator may have released it. */
-	if (!obstacle_of(j) && (cli_ask(m->cli, &request, &reply, err) || read_own(m, q, j, err)))
+	for (char *line; (line = strsep(&rest, "\n"));) {
+		if (strcmp(strsep(&line, "|"), id) != 0 || !line)
+			continue;
+		if (mu_starts_with(line, "CANCELLED by ")) {
+			move_report("Job %s: %s, because its copy was cancelled in Slurm", id,
+				    m->plan ? "would be cancelled" : "cancelled");
+			mu_map_put_u64(&m->refusals, j->own_id, "");
+			return ask_cancel(m, j, err);
+		}
+		if (strcmp(line, "PENDING") == 0)
+			why = "Slurm's database does not show yet how its copy has ended; repeat the "
+			      "command, or "
+			      "see sacctmgr show runawayjobs";
+	}
+	if (why) {
+		mu_map_put_u64(&m->refusals, j->own_id, (void *)why);
+		m->problems++;
+	}
+	return 0;
+}
+
+static int follow_lost_copies(struct move *m, struct queue *q, struct mu_err *err)
+{
+	for (struct queue_job *j = q->first; j; j = j->next)
+		if (!j->field && j->own_count && j->own[0]->spec->from_slurm &&
+		    follow_lost_copy(m, q, j, err))
+			return err->code;
+	return 0;
+}
+
+static int mark_returning(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
+{
+	struct mu_depends list;
+
+	j->hold = hold_of(j->own[0]);
+	if (open_dependency(j->own[0], &q->arena, &list, err))
 		return err->code;
+	for (size_t i = 0; i < list.count; i++) {
+		const struct queue_job *parent = queue_find(q, list.item[i].job);
+
+		if (parent)
+			list.item[i].job = parent->id;
+	}
+	return queue_mark(m, j, STAGE_RETURNING,
+			  mu_arena_printf(&q->arena, "Dependency=%s", move_depend_print(&list, &q->arena)),
+			  err);
+}
+
+static int prepare(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
+{
+	if (j->stage != STAGE_RETURNING && mark_returning(m, q, j, err))
+		return err->code;
+	if (mu_job_returned_as(j->own[0]))
+		return 0;
+	return own_scontrol(m,
+			    WORDS("update", mu_arena_printf(&q->arena, "JobId=%u", j->own_id),
+				  mu_arena_printf(&q->arena, "AdminComment=" MU_RETURNED_NOTE "%u", j->id),
+				  "MailType=NONE"),
+			    err);
+}
+
+static int cancel_here(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
+{
+	if (ask_cancel(m, j, err) || queue_read_own(m, q, j, err))
+		return err->code;
+	set_aside_ended(j);
 	for (size_t i = 0; i < j->own_count; i++)
-		if (!queue_is_returned(j->own[i]))
-			return mu_fail(err, MU_EINVAL,
-				       "job %u has changed during its return; repeat the command", j->id);
+		if (!mu_job_returned_as(j->own[i]))
+			return mu_fail(err, MU_EINVAL, "job %u has changed during its return", j->own_id);
 	return 0;
 }
 
@@ -328,40 +369,30 @@ static void report_conflict(struct move *m, const struct queue_job *j)
 	m->problems++;
 }
 
-/* Undoes what an earlier pass or an interrupted import has begun with J, which does not return. */
-static int keep(struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
-{
-	const char *id = mu_arena_printf(&q->arena, "%u", j->own_id);
-	bool unfinished = false;
-
-	if (j->stage && j->started)
-		report_conflict(m, j);
-	else if (j->stage && !j->own_count) /* Its record may have been purged, or lost with a restore. */
-		return return_held(m, q, j, err);
-	for (size_t i = 0; i < j->own_count; i++)
-		unfinished = unfinished || !mu_job_state_ended(j->own[i]->state);
-	if (j->stage == STAGE_RETURNING && unfinished && j->hold != HOLD_ADMIN)
-		return own_scontrol(m, WORDS(j->hold ? "uhold" : "release", id), err);
-	return 0;
-}
-
 static bool is_spare_copy(const struct queue_job *j)
 {
-	return j && j->field && queue_is_copy(j) && !j->done && !j->started;
+	if (!j || !j->field || !queue_is_copy(j) || j->done || j->started)
+		return false;
+	for (size_t i = 0; i < j->own_count; i++)
+		if (!mu_job_state_ended(j->own[i]->state))
+			return false;
+	return true;
 }
 
-/* Slurm would take the cancellation of a copy for the result of its job. */
+/* Slurm would take the cancellation of a copy for the result of its job. A copy gets its dependency when it returns. */
 static int hold_if_misled(struct move *m, struct queue *q, const struct queue_job *j, struct mu_err *err)
 {
 	struct mu_depends list = {0};
 
-	if (j->record && !j->stage && !j->done)
+	if (j->record && !j->done)
 		(void)move_depend_parse(j->field[FIELD_DEPENDENCY], &q->arena, &list, NULL);
 	for (size_t i = 0; i < list.count; i++) {
 		const char *name = mu_arena_printf(&q->arena, "JobId=%s", j->name);
 
 		if (!is_spare_copy(queue_find(q, list.item[i].job)))
 			continue;
+		if (j->stage)
+			return slurm_change(m, WORDS("scontrol", "update", name, "Dependency="), err);
 		move_report(
 		    "Job %s: %s in Slurm, which lacks the result of job %u; its owner must check that in "
 		    "Muster, and release or cancel it",
@@ -389,37 +420,43 @@ static int cancel_spare_copies(struct move *m, struct queue *q, struct mu_err *e
 		count += is_spare_copy(j);
 	}
 	if (count)
-		move_report(
-		    "Copies:   %u %s cancelled in Slurm, because their jobs have ended or stay in Muster",
-		    count, m->plan ? "would be" : "are");
+		move_report("Copies:   %u %s cancelled in Slurm, because their jobs have ended in Muster",
+			    count, m->plan ? "would be" : "are");
 	return 0;
 }
 
-static int second_pass(struct move *m, struct queue *q, unsigned *ret_count, struct mu_err *err)
+/* All jobs are prepared first, because the cancellation of one may end those that wait for it. */
+static int return_jobs(struct move *m, struct queue *q, unsigned *ret_count, struct mu_err *err)
 {
-	for (struct queue_job *j = q->first; j && !m->plan; j = j->next)
-		if (j->stage != STAGE_RETURNING && !queue_obstacle(q, j))
-			queue_block(q, j, "it has changed during the return");
 	for (struct queue_job *j = q->first; j; j = j->next) {
-		bool cancelled = j->stage == STAGE_RETURNING && !j->obstacle && queue_is_returned(j->own[0]);
-		const char *note =
-		    mu_arena_printf(&q->arena, "AdminComment=" QUEUE_RETURNED " as job %u", j->id);
+		bool is_half_returned =
+		    j->stage == STAGE_RETURNING && !j->obstacle && mu_job_returned_as(j->own[0]);
 
-		j->done = cancelled || !queue_obstacle(q, j);
-		if (j->done && !cancelled &&
-		    own_scontrol(m,
-				 WORDS("update", mu_arena_printf(&q->arena, "JobId=%u", j->own_id), note,
-				       "MailType=NONE"),
-				 err))
+		if (!j->field && !m->plan)
+			queue_block(q, j, "it is new");
+		j->done = is_half_returned;
+	}
+	for (struct queue_job *j = q->first; j; j = j->next) {
+		j->done = j->done || !queue_obstacle(q, j);
+		if (j->done && !m->plan && prepare(m, q, j, err))
 			return err->code;
 	}
 	for (struct queue_job *j = q->first; j; j = j->next) {
-		if (j->done ? !m->plan && hand_back(m, q, j, err) : keep(m, q, j, err))
-			return err->code;
-		if (j->done && m->plan)
+		int code = 0;
+
+		if (j->done && m->plan) {
 			move_report("Job %u: would return", j->own_id);
-		else if (j->done)
+		} else if (j->done) {
+			if (hand_back(m, q, j, err))
+				return err->code;
 			move_report("Job %u: returned as %s", j->own_id, j->name);
+		} else if (j->stage && j->started) {
+			report_conflict(m, j);
+		} else if (j->stage && !j->own_count) { /* Its record was purged, or lost with a restore. */
+			code = return_held(m, q, j, err);
+		}
+		if (code)
+			return code;
 		*ret_count += j->done;
 	}
 	return cancel_spare_copies(m, q, err);
@@ -432,23 +469,21 @@ int move_back(struct move *m, struct mu_err *err)
 	size_t count = 0;
 	unsigned returned = 0, left = 0;
 
-	if (plan(m, &q, &rows, &count, err))
+	if ((!m->plan && move_saved_discard(err)) || return_crontabs(m, err) ||
+	    plan(m, &q, &rows, &count, err) || follow_lost_copies(m, &q, err))
+		return err->code;
+	if (m->refusals.count && plan(m, &q, &rows, &count, err))
 		return err->code;
 	if (!m->plan && (move_copies_make(m, &q, err) || plan(m, &q, &rows, &count, err)))
 		return mu_wrap(err, "repeat the command");
-	for (struct queue_job *j = q.first; j && !m->plan; j = j->next)
-		if (!j->field)
-			queue_block(&q, j, "it is new");
-	for (struct queue_job *j = q.first; j && !m->plan; j = j->next)
-		if (!queue_obstacle(&q, j) && prepare(m, &q, j, err))
-			return mu_wrap(err, "jobs may be held until you repeat the command");
-	if (plan(m, &q, &rows, &count, err) || second_pass(m, &q, &returned, err))
+	if (return_jobs(m, &q, &returned, err))
 		return mu_wrap(err, "jobs may be held until you repeat the command");
 	for (size_t i = 0; i < count; i++) {
 		struct queue_job *j = job_of(&q, rows[i]);
 		const char *of_table = mu_map_get_u64(&m->cron_jobs, j->own_id);
+		const char *refusal = mu_map_get_u64(&m->refusals, j->own_id);
 
-		if (j->done || (of_table && !*of_table))
+		if (j->done || (of_table && !*of_table) || (refusal && !*refusal))
 			continue;
 		move_report("Job %u: stays in Muster: %s", j->own_id,
 			    of_table ? of_table : queue_obstacle(&q, j));
@@ -465,6 +500,9 @@ int move_back_without_muster(struct move *m, struct mu_err *err)
 	MU_CLEANUP(queue_done) struct queue q = {0};
 	unsigned count = 0;
 
+	if (!m->plan && move_saved_discard(err))
+		return err->code;
+	restore_crontabs(m);
 	if (queue_read(m, 0, &q, err))
 		return err->code;
 	for (struct queue_job *j = q.first; j; j = j->next) {
@@ -478,5 +516,8 @@ int move_back_without_muster(struct move *m, struct mu_err *err)
 		    m->plan ? "would return" : "returned");
 	move_report("          jobs that were submitted to Muster are not among them; start none of its "
 		    "agents again");
+	move_report(
+	    "Accounts: Slurm's are as it last had them, so changes in Muster are lost, also removed users "
+	    "and rights; repeat those, which a backup of Muster shows");
 	return 0;
 }

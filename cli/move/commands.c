@@ -284,17 +284,6 @@ int own_sacctmgr(const struct move *m, const char *const *words, struct mu_buf *
 	return run_own(&c, cli_sacctmgr, words, ret_output, err);
 }
 
-bool move_lists_overlap(const char *a, const char *b)
-{
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *padded = mu_arena_printf(&arena, ",%s,", a);
-
-	for (char *rest = mu_arena_strdup(&arena, b), *name; (name = strsep(&rest, ","));)
-		if (*name && strcasestr(padded, mu_arena_printf(&arena, ",%s,", name)))
-			return true;
-	return false;
-}
-
 int move_script(const struct move *m, const char *const *words, struct mu_err *err)
 {
 	const char *argv[SCRIPT_WORDS_MAX] = {spawn_find(words[0], SPAWN_LIBEXEC, &m->cli->arena),

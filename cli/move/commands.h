@@ -19,9 +19,8 @@ struct move {
 	unsigned problems;     /* reported, and left for the administrator */
 	const char *accounts;  /* those that --pilot admits; NULL: all */
 	bool without_muster;   /* return what Slurm has kept, and ask this cluster nothing */
-	bool without_jobs;     /* take only licenses, reservations and nodes */
+	bool without_jobs;     /* a sync, which moves no job */
 	bool is_snapshot;      /* the cluster is a sandbox, and Slurm is only read */
-	bool is_slurm_stopped; /* by an earlier --queue */
 	/* From move_read_config: */
 	const char *slurm_cluster, *slurm_tres, *slurm_private_data;
 	unsigned slurm_version; /* of its commands: 2405 is 24.05 */
@@ -29,7 +28,8 @@ struct move {
 	    *slurm_notices; /* lines that every command prints about slurm.conf, without the command's name */
 	uint32_t slurm_next_id, slurm_max_id;
 	bool slurm_has_database;
-	struct mu_map refusals; /* by ID, why Slurm has not taken the copy of a job */
+	struct mu_map
+	    refusals; /* by ID, why a job has no copy in Slurm, or "" if somebody has cancelled that */
 	struct mu_map
 	    cron_jobs; /* by ID, the jobs of scrontab tables: why each stays, or "" if it goes with its table */
 };
@@ -67,8 +67,6 @@ int own_scontrol(const struct move *m, const char *const *words, struct mu_err *
 int own_sacctmgr(const struct move *m, const char *const *words, struct mu_buf *ret_output,
 		 struct mu_err *err);
 
-/* Whether two lists with commas have a name in common, in any letter case. */
-bool move_lists_overlap(const char *a, const char *b);
 /* Runs WORDS[0] of cli/import/scripts. Slurm's directory, configuration and name precede the other words. */
 int move_script(const struct move *m, const char *const *words, struct mu_err *err);
 

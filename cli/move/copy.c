@@ -12,6 +12,7 @@
 #include "cli/client/people.h"
 #include "cli/args/option.h"
 #include "cli/move/environment.h"
+#include "proto/config/keys.h"
 #include "proto/schema/fields.h"
 #include "proto/value/spec_hints.h"
 
@@ -49,7 +50,7 @@ static void add_option(struct command *c, const struct mu_option *o, const Mu__J
 	const char *hint = mu_spec_hint(s, o->name);
 
 	if (!(o->commands & MU_SBATCH) ||
-	    move_lists_overlap("array,comment,dependency,gpus-per-node,share,tasks-per-node,wckey", o->name))
+	    mu_list_has("array,comment,dependency,gpus-per-node,share,tasks-per-node,wckey", o->name))
 		return;
 	if (hint && (!f || o->kind == MU_KIND_OWN))
 		ADD(c, "--%s%s%s", o->name, *hint ? "=" : "", hint);

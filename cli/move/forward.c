@@ -5,8 +5,8 @@
  *
  *   1. All jobs are planned, and one that cannot move stops the rest.
  *   2. Each is held and marked in Slurm. That copy is its way back, and cannot start if Slurm is started again.
- *   3. The queue is read again, to be sure that it is held and unchanged, and the controller is stopped.
- *   4. Slurm's database shows that nobody has cancelled a job since, and the submissions are saved. */
+ *   3. The queue is read again, to be sure that it is held and unchanged.
+ *   4. The submissions are saved, and the controller is stopped. saved.h has the rest. */
 #include "cli/move/forward.h"
 
 #include <string.h>
@@ -20,39 +20,7 @@
 #include "cli/move/submission.h"
 #include "log/client/progress.h"
 
-enum { STOP_WAIT_SEC = 120, IDS_PER_QUERY = 1000 };
-
-int move_forward_check(struct move *m, struct mu_err *err)
-{
-	enum { NAME, STATE, COLUMNS };
-	MU_CLEANUP(mu_buf_free) struct mu_buf open = {0};
-	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
-	struct slurm_table partitions, started;
-
-	if (slurm_table(m, WORDS("sinfo", "--all", "--local", "--noheader"),
-			WORDS("PartitionName", "Available"), &m->cli->arena, &partitions, err) ||
-	    queue_table_read(m, "--states=R,S,ST,CF,CG", &m->cli->arena, &started, err))
-		return err->code;
-	for (size_t i = 0; i < partitions.rows; i++) {
-		char *const *cell = partitions.cell + i * COLUMNS;
-
-		if (strncmp(cell[STATE], "inact", strlen("inact")) != 0 &&
-		    !mu_map_put_str(&seen, cell[NAME], m))
-			mu_buf_printf(&open, " %s", cell[NAME]);
-	}
-	if (open.len) {
-		move_report(
-		    "Not yet:  Slurm takes or starts jobs; give these of its partitions State=INACTIVE:%s",
-		    (char *)open.data);
-		m->problems++;
-	}
-	if (started.rows) {
-		move_report("Not yet:  %zu jobs still run in Slurm, such as %s; wait until they have ended",
-			    started.rows, started.cell[0]);
-		m->problems++;
-	}
-	return 0;
-}
+enum { STOP_WAIT_SEC = 120 };
 
 /* ---- planning ---- */
 
@@ -208,27 +176,25 @@ static int changed(uint32_t id, struct mu_err *err)
 }
 
 /* The mark notes the job's own hold, so that is read just before. In an inactive partition, Slurm applies an update
- * and then reports a failure, so only the result counts. */
+ * and then reports a failure, so that is only kept for check_held. */
 static int hold_all(const struct move *m, struct queue *q, struct mu_err *err)
 {
 	MU_CLEANUP(queue_done) struct queue now = {0};
+	uint64_t count = 0;
 
 	for (struct queue_job *j = q->first; j; j = j->next) {
 		bool has_copy_to_hold = queue_is_copy(j) && !queue_is_locked(j);
 		struct mu_err why = {0};
 
+		progress_set(count++, q->by_id.count);
 		if (!j->submission && !has_copy_to_hold)
 			continue;
 		if (queue_read(m, j->id, &now, err))
 			return err->code;
 		if (!is_unchanged(j, now.first))
 			return changed(j->id, err);
-		int refused = queue_mark(m, j, STAGE_MOVING, NULL, &why);
-
-		if (queue_read(m, j->id, &now, err))
-			return err->code;
-		if (refused && now.first && !(now.first->stage && queue_is_locked(now.first)))
-			return mu_fail(err, why.code, "cannot hold job %u: %s", j->id, why.text);
+		if (queue_mark(m, j, STAGE_MOVING, NULL, &why))
+			queue_block(q, j, why.text);
 	}
 	return 0;
 }
@@ -239,9 +205,14 @@ static int check_held(const struct move *m, const struct queue *q, struct mu_err
 
 	if (queue_read(m, 0, &now, err))
 		return err->code;
-	for (const struct queue_job *j = now.first; j; j = j->next)
-		if (!is_unchanged(queue_find(q, j->id), j) || !queue_is_locked(j))
+	for (const struct queue_job *j = now.first; j; j = j->next) {
+		const struct queue_job *planned = queue_find(q, j->id);
+
+		if (planned && planned->obstacle && !j->stage)
+			return mu_fail(err, MU_EIO, "cannot hold job %u: %s", j->id, planned->obstacle);
+		if (!is_unchanged(planned, j) || !queue_is_locked(j))
 			return changed(j->id, err);
+	}
 	for (const struct queue_job *j = q->first; j; j = j->next)
 		if (j->submission && !queue_find(&now, j->id))
 			return changed(j->id, err);
@@ -264,27 +235,6 @@ static void release_all(const struct move *m)
 		}
 }
 
-/* Adds to OUT the states that Slurm's database has of the jobs of Q, and which tasks it has of each. */
-static int list_states(const struct move *m, const struct queue *q, struct mu_buf *out, struct mu_err *err)
-{
-	mu_buf_str(out, "");
-	for (const struct queue_job *j = q->first; j;) {
-		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-		MU_CLEANUP(mu_buf_free) struct mu_buf ids = {0};
-		char *shown = "";
-
-		for (unsigned count = 0; j && count < IDS_PER_QUERY; j = j->next, count++)
-			if (j->submission)
-				mu_buf_printf(&ids, "%s%u", ids.len ? "," : "", j->id);
-		if (ids.len &&
-		    slurm_run(m, WORDS("sacct", "--jobs", (char *)ids.data, "-XnP", "--format=JobID,State"),
-			      &arena, &shown, err))
-			return err->code;
-		mu_buf_str(out, shown);
-	}
-	return 0;
-}
-
 static int stop_controller(const struct move *m, struct mu_err *err)
 {
 	if (slurm_change(m, WORDS("scontrol", "shutdown", "slurmctld"), err))
@@ -297,32 +247,40 @@ static int stop_controller(const struct move *m, struct mu_err *err)
 	return mu_fail(err, MU_ETIMEOUT, "Slurm's controller still answers after scontrol shutdown");
 }
 
+/* Tables start to run in this cluster, so they move only when all jobs are held. */
+static int hold_and_save(struct move *m, struct queue *q, const struct mu_buf *list, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf states = {0};
+
+	progress_begin("Holding Slurm's jobs");
+	int code = hold_all(m, q, err);
+
+	progress_end();
+	if (code)
+		return code;
+	move_crontabs(m, q, false);
+	if (m->problems)
+		return mu_fail(err, MU_EINVAL, "a table cannot move");
+	if (move_saved_states(m, list, &states, err) || check_held(m, q, err))
+		return err->code;
+	return move_saved_write(list, &states, err);
+}
+
 int move_forward(struct move *m, struct mu_err *err)
 {
 	MU_CLEANUP(queue_done) struct queue q = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf before = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf after = {0};
 
 	if (plan(m, &q, &list, err))
 		return err->code;
-	if (!m->plan && !m->problems)
-		move_crontabs(m, &q, false);
 	if (m->plan || m->problems)
 		return 0;
-	if (hold_all(m, &q, err) || list_states(m, &q, &before, err) || check_held(m, &q, err)) {
+	if (hold_and_save(m, &q, &list, err)) {
 		release_all(m);
-		return mu_wrap(err, "no job has moved; repeat the command");
+		return mu_wrap(err, "no job has moved, apart from any table above; repeat the command");
 	}
-	int code = stop_controller(m, err);
-
-	if (!code)
-		code = list_states(m, &q, &after, err);
-	if (!code && strcmp((char *)before.data, (char *)after.data) != 0)
-		code = mu_fail(err, MU_EBUSY, "a job was cancelled in Slurm at the last moment");
-	if (code || move_saved_write(&list, err))
-		return mu_wrap(err,
-			       "no job has moved, and all are held; start slurmctld, and repeat the command");
+	if (stop_controller(m, err))
+		return mu_wrap(err, "no job has moved, and all are held; repeat the command");
 	move_report("Slurm:    slurmctld is stopped; disable it, so that a reboot does not start it");
 	return 0;
 }

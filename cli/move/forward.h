@@ -4,8 +4,6 @@
 
 #include "cli/move/commands.h"
 
-/* Reports, and counts in m->problems, each way in which Slurm still takes or runs work. */
-int move_forward_check(struct move *m, struct mu_err *err);
 /* Unless there are problems, stops Slurm's controller and saves its jobs; see saved.h. Reports each job that cannot move. */
 int move_forward(struct move *m, struct mu_err *err);
 

@@ -46,43 +46,32 @@ static void create(struct move *m, char *const cell[COLUMNS])
 		if (*cell[i])
 			word[count++] = mu_arena_printf(arena, "%s=%s", column_name[i],
 							i == CLUSTER ? m->cli->conf.cluster : cell[i]);
-	if (!m->plan && own_sacctmgr(m, word, NULL, &why)) {
+	if (own_sacctmgr(m, word, NULL, &why)) {
 		move_report("License %s@%s: not created: %s; create it with sacctmgr add resource",
 			    cell[NAME], cell[SERVER], why.text);
-		m->problems++;
 		return;
 	}
-	move_report("License %s@%s: %s", cell[NAME], cell[SERVER], m->plan ? "would be created" : "created");
+	move_report("License %s@%s: created", cell[NAME], cell[SERVER]);
 }
 
-int move_licenses(struct move *m, struct mu_err *err)
+void move_licenses(struct move *m)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf format = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf own = {0};
 	struct mu_arena *arena = &m->cli->arena;
 	char *rest, *cell[COLUMNS];
 	struct mu_err why = {0};
 
-	if (!m->slurm_has_database || m->without_jobs)
-		return 0;
+	if (!m->slurm_has_database)
+		return;
 	for (enum column i = 0; i < COLUMNS; i++)
 		if (has_column(m, i))
 			mu_buf_printf(&format, "%s%s", i ? "," : "format=", column_name[i]);
-	mu_buf_str(&own, "\n");
 	if (slurm_run(m, WORDS("sacctmgr", "show", "resource", "withclusters", "-nP", (char *)format.data),
 		      arena, &rest, &why)) {
 		move_report("Licenses: not copied: %s", why.text);
-		m->problems++;
-		return 0;
+		return;
 	}
-	if (own_sacctmgr(m, WORDS("show", "resource", "-nP", "format=Name,Server"), &own, err))
-		return err->code;
-	for (char *line; (line = strsep(&rest, "\n"));) {
-		if (!split_row(m, line, cell) || strcasecmp(cell[CLUSTER], m->slurm_cluster) != 0)
-			continue;
-		if (!strcasestr((char *)own.data,
-				mu_arena_printf(arena, "\n%s|%s\n", cell[NAME], cell[SERVER])))
+	for (char *line; (line = strsep(&rest, "\n"));)
+		if (split_row(m, line, cell) && strcasecmp(cell[CLUSTER], m->slurm_cluster) == 0)
 			create(m, cell);
-	}
-	return 0;
 }

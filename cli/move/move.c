@@ -12,15 +12,13 @@
 #include "cli/client/active_config.h"
 #include "cli/client/caller.h"
 #include "cli/client/conf.h"
-#include "cli/move/back.h"
-#include "cli/move/crontabs.h"
-#include "cli/move/forward.h"
-#include "cli/move/licenses.h"
-#include "cli/move/nodes.h"
-#include "cli/move/reservations.h"
-#include "cli/move/slurm_version.h"
+#include "cli/client/query.h"
+#include "cli/move/queue.h"
 #include "cli/move/saved.h"
+#include "cli/move/slurm_version.h"
 #include "cli/submit/submitter.h"
+#include "proto/base/compare.h"
+#include "proto/config/keys.h"
 
 static const char LOCK_PATH[] = "/run/muster-import.lock";
 enum { ROUND_IDS = 1000000 };
@@ -102,10 +100,16 @@ static int check_ids(struct move *m, const Mu__ClusterRow *cluster, struct mu_er
 		       last, first, border - 1, border);
 }
 
+static int check_no_sandbox(const struct move *m, struct mu_err *err)
+{
+	if (cli_is_sandbox(m->cli) && !m->plan)
+		return mu_fail(err, MU_EINVAL, "%s is a trial cluster, which runs no jobs; unset SLURM_CONF",
+			       m->cli->conf.path);
+	return 0;
+}
+
 int move_check(struct move *m, struct mu_err *err)
 {
-	if (cli_uid())
-		return mu_fail(err, MU_EPERM, "only root can move jobs between Slurm and Muster");
 	if (move_read_config(m, err))
 		return err->code;
 	const Mu__ClusterRow *cluster = cli_cluster_row(m->cli, err);
@@ -120,113 +124,148 @@ int move_check(struct move *m, struct mu_err *err)
 		return mu_wrap(err, "if Muster's controllers are lost, add --without-muster");
 	if (!cluster)
 		return err->code;
-	if (cli_is_sandbox(m->cli) && !m->plan)
-		return mu_fail(err, MU_EINVAL, "%s is a trial cluster, which runs no jobs; unset SLURM_CONF",
-			       m->cli->conf.path);
-	return check_ids(m, cluster, err);
+	return check_no_sandbox(m, err) ? err->code : check_ids(m, cluster, err);
 }
 
 bool move_has_stopped_slurm(struct move *m)
 {
+	char *version;
+
 	move_set_paths(m);
-	m->is_slurm_stopped = move_saved_exists() && !move_slurm_answers(m);
-	return m->is_slurm_stopped;
+	/* The first command learns which messages do not mean that Slurm has failed. */
+	return move_saved_exists() &&
+	       !slurm_run_first(m, WORDS("scontrol", "--version"), &version, &(struct mu_err){0}) &&
+	       !move_slurm_answers(m);
 }
 
 int move_hand_over(struct move *m, const char *verb, const char *accounts, struct mu_err *err)
 {
-	const char *muster = spawn_find("muster", ":", &m->cli->arena);
-	bool needs_muster = strcmp(verb, "back") != 0;
+	const char *muster = spawn_find("muster", ":", &m->cli->arena), *conf = "";
+	const char *plan = m->plan ? "plan" : "";
 
 	if (cli_uid())
 		return mu_fail(err, MU_EPERM, "only root can switch the shells of a host");
 	move_set_paths(m);
-	m->slurm_cluster = m->slurm_cluster ? m->slurm_cluster : "";
-	if (needs_muster && !cli_cluster_row(m->cli, err))
-		return err->code;
-	if (needs_muster && cli_is_sandbox(m->cli) && !m->plan)
-		return mu_fail(err, MU_EINVAL, "%s is a trial cluster, which runs no jobs; unset SLURM_CONF",
-			       m->cli->conf.path);
-	return move_script(m,
-			   WORDS("import-hand-over", verb, muster, needs_muster ? m->cli->conf.path : "",
-				 accounts ? accounts : "", m->plan ? "plan" : ""),
+	if (!m->slurm_cluster)
+		m->slurm_cluster = "";
+	if (strcmp(verb, "back") != 0) {
+		if (!cli_cluster_row(m->cli, err) || check_no_sandbox(m, err))
+			return err->code;
+		conf = m->cli->conf.path;
+	}
+	return move_script(m, WORDS("import-hand-over", verb, muster, conf, accounts ? accounts : "", plan),
 			   err);
 }
 
-static int run_sync(struct move *m, struct mu_err *err)
+/* ---- the conditions of the final switch and of the return ---- */
+
+/* Adds the names of Slurm's partitions that are not inactive to RET_NAMES, each after a space. */
+static int list_active_partitions(struct move *m, struct mu_buf *ret_names, struct mu_err *err)
 {
-	if (move_licenses(m, err) || move_reservations(m, err) || move_nodes(m, err))
+	enum { NAME, STATE, COLUMNS };
+	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
+	struct slurm_table partitions;
+
+	if (slurm_table(m, WORDS("sinfo", "--all", "--local", "--noheader"),
+			WORDS("PartitionName", "Available"), &m->cli->arena, &partitions, err))
 		return err->code;
-	return m->plan ? 0 : move_hand_over(m, "refresh", NULL, err);
+	for (size_t i = 0; i < partitions.rows; i++) {
+		char *const *cell = partitions.cell + i * COLUMNS;
+
+		if (!mu_starts_with(cell[STATE], "inact") && !mu_map_put_str(&seen, cell[NAME], m))
+			mu_buf_printf(ret_names, " %s", cell[NAME]);
+	}
+	return 0;
 }
 
-static int stop_slurm(struct move *m, struct mu_err *err)
+int move_check_switch(struct move *m, struct mu_err *err)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf active = {0};
+	struct slurm_table started;
+
 	if (move_hand_over(m, "check", NULL, &(struct mu_err){0}))
 		m->problems++;
-	if (move_forward_check(m, err))
+	if (list_active_partitions(m, &active, err) ||
+	    queue_table_read(m, "--states=R,S,ST,CF,CG", &m->cli->arena, &started, err))
 		return err->code;
-	if (m->problems && !m->plan)
+	if (active.len) {
+		move_report(
+		    "Not yet:  Slurm takes or starts jobs; give these of its partitions State=INACTIVE:%s",
+		    (char *)active.data);
+		m->problems++;
+	}
+	if (started.rows) {
+		move_report("Not yet:  %zu jobs still run in Slurm, such as %s; wait until they have ended",
+			    started.rows, started.cell[0]);
+		m->problems++;
+	}
+	if (m->plan)
+		return 0;
+	if (m->problems)
 		return mu_fail(
 		    err, MU_EINVAL,
 		    "nothing has changed, because the queue moves only at the final switch; --plan "
 		    "also lists the jobs that cannot move");
-	if (!m->plan && move_saved_discard(err))
-		return err->code;
-	return run_sync(m, err) ? err->code : move_forward(m, err);
+	return move_saved_discard(err);
 }
 
-static int run_queue(struct move *m, struct mu_err *err)
+int move_check_return(struct move *m, struct mu_err *err)
 {
-	if (m->is_slurm_stopped)
-		move_report("Slurm:    was stopped by an earlier --queue");
-	else if (stop_slurm(m, err))
+	MU_CLEANUP(mu_buf_free) struct mu_buf in_slurm = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf own = {0};
+	Mu__PartitionRow **rows;
+	size_t count;
+
+	if (list_active_partitions(m, &in_slurm, err) ||
+	    cli_query_rows(m->cli, MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, (void ***)&rows,
+			   &count, err))
 		return err->code;
-	else if (m->plan || m->problems)
-		return 0;
-	if (move_saved_submit(m, err))
-		return err->code;
-	return m->plan || m->problems ? 0 : move_hand_over(m, "finish", NULL, err);
+	for (size_t i = 0; i < count; i++)
+		if (!mu_list_has(rows[i]->conf->state, "INACTIVE"))
+			mu_buf_printf(&own, " %s", rows[i]->conf->name);
+	if (!in_slurm.len) {
+		move_report("Not yet:  Slurm takes no jobs; give its partitions State=UP");
+		m->problems++;
+	}
+	if (own.len) {
+		move_report(
+		    "Not yet:  Muster takes or starts jobs; give these of its partitions State=INACTIVE:%s",
+		    (char *)own.data);
+		m->problems++;
+	}
+	if (move_hand_over(m, "check-back", NULL, &(struct mu_err){0}))
+		m->problems++;
+	if (m->problems)
+		return mu_fail(err, MU_EINVAL,
+			       "nothing has changed, because jobs return only from a closed Muster to an "
+			       "open Slurm; --plan shows what would return");
+	return 0;
 }
 
-static int run_return(struct move *m, struct mu_err *err)
-{
-	if (!m->plan && move_saved_discard(err))
-		return err->code;
-	if (!m->without_muster)
-		return return_crontabs(m, err) ? err->code : move_back(m, err);
-	restore_crontabs(m);
-	return move_back_without_muster(m, err);
-}
+/* ---- the beginning and the end of a run ---- */
 
-static int run_locked(struct move *m, struct mu_err *err)
+int move_lock(struct mu_err *err)
 {
-	int code;
-
-	if (m->back)
-		code = run_return(m, err);
-	else if (m->without_jobs)
-		code = run_sync(m, err);
-	else
-		code = run_queue(m, err);
-	if (code)
-		return code;
-	return m->problems ? mu_fail(err, MU_EINVAL, "%u of the lines above need your attention", m->problems)
-			   : 0;
-}
-
-int move_run(struct move *m, struct mu_err *err)
-{
+	if (cli_uid())
+		return mu_fail(err, MU_EPERM, "only root can move jobs between Slurm and Muster");
 	int fd = open(LOCK_PATH, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
 	if (fd < 0)
 		return mu_fail(err, MU_EIO, "cannot open %s: %s", LOCK_PATH, strerror(errno));
-	int code =
-	    flock(fd, LOCK_EX | LOCK_NB)
-		? mu_fail(err, MU_EBUSY, "another import is running; repeat this one when it has ended")
-		: run_locked(m, err);
-	close(fd);
+	if (flock(fd, LOCK_EX | LOCK_NB))
+		return mu_fail(err, MU_EBUSY, "another import is running; repeat this one when it has ended");
+	return 0;
+}
+
+int move_result(const struct move *m, struct mu_err *err)
+{
+	if (m->problems)
+		return mu_fail(err, MU_EINVAL, "%u of the lines above need your attention", m->problems);
+	return 0;
+}
+
+void move_done(struct move *m)
+{
 	mu_map_clear(&m->refusals);
 	mu_map_clear(&m->cron_jobs);
-	return code;
 }

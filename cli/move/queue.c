@@ -10,6 +10,7 @@
 #include "proto/base/min_max.h"
 #include "proto/schema/pb.h"
 #include "proto/value/array.h"
+#include "proto/value/returned.h"
 #include "proto/value/states.h"
 
 enum { MARK_BYTES = 32, ARRAY_SIZE_MAX = 4000001 };
@@ -128,7 +129,7 @@ int queue_note_end(const struct move *m, const struct queue_job *j, const char *
 
 	if (row->node_list && *row->node_list)
 		note = mu_arena_printf(&arena, "%s on %s", note, row->node_list);
-	if (!mu_job_state_ended(row->state) || (name == j->name && j->own_count + j->ended_count > 1))
+	if (name == j->name && j->own_count + j->ended_count > 1)
 		note = mu_arena_printf(&arena, "Moved to Muster: see its sacct -j %u", j->own_id);
 	note = strstr(j->admin_comment, note) ? j->admin_comment
 					      : mu_arena_printf(&arena, "%s;%s", note, j->admin_comment);
@@ -248,14 +249,6 @@ static void add_own_row(void *arg, struct mu_view bytes)
 		mu_buf_add(&rows->list, (const void *)&row->job, sizeof(void *));
 }
 
-bool queue_is_returned(const Mu__JobRow *row)
-{
-	const char *note = row->spec->admin_comment;
-
-	return row->state == JOB_CANCELLED && !row->cancelled_by && note &&
-	       strncmp(note, QUEUE_RETURNED, strlen(QUEUE_RETURNED)) == 0;
-}
-
 /* Drops the records of earlier stays in this cluster, from which J has returned. */
 static void drop_earlier_stays(struct queue_job *j)
 {
@@ -264,7 +257,7 @@ static void drop_earlier_stays(struct queue_job *j)
 
 	for (size_t i = 0; i < j->own_count; i++) {
 		const Mu__JobRow *row = j->own[i];
-		bool is_over = j->stage <= STAGE_MOVING && queue_is_returned(row);
+		bool is_over = j->stage <= STAGE_MOVING && mu_job_returned_as(row);
 
 		from_pos = MU_MAX(from_pos, is_over ? row->submit_pos + 1 : row->submit_pos);
 		if (row->id == j->id)

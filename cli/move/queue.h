@@ -10,9 +10,6 @@
 #include "cli/move/queue_table.h"
 #include "proto/base/map.h"
 
-/* Marks this cluster's record, to tell a returned job from one that somebody has cancelled. */
-#define QUEUE_RETURNED "Returned to Slurm"
-
 enum move_stage { STAGE_NONE, STAGE_MOVING, STAGE_MOVED, STAGE_RETURNING, STAGES };
 enum move_hold { HOLD_NONE, HOLD_USER, HOLD_ADMIN, HOLDS };
 
@@ -67,7 +64,6 @@ uint32_t queue_number(const char *text); /* 0 if it is none */
 /* TASKS, as squeue prints them, in the form that Slurm's commands accept. */
 const char *queue_tasks_name(uint32_t array, const char *tasks, struct mu_arena *arena);
 
-bool queue_is_returned(const Mu__JobRow *row);
 /* Whether J is the copy of a job that this cluster has taken. */
 bool queue_is_copy(const struct queue_job *j);
 /* Whether the records of A and B are the same, but for the fields of kind STATUS. */

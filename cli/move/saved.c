@@ -9,8 +9,8 @@
 #include "log/os/files.h"
 #include "proto/schema/pb.h"
 
-static const char PATH[] = MOVE_SAVED_DIR "/queue";
-enum { LENGTH_BYTES = 4, STOP_WAIT_SEC = 30 };
+static const char PATH[] = MOVE_SAVED_DIR "/queue", STATES[] = MOVE_SAVED_DIR "/unconfirmed";
+enum { LENGTH_BYTES = 4, STOP_WAIT_SEC = 30, IDS_PER_QUERY = 1000 };
 
 void move_saved_add(struct mu_buf *list, const Mu__SubmitAsk *ask)
 {
@@ -22,13 +22,18 @@ void move_saved_add(struct mu_buf *list, const Mu__SubmitAsk *ask)
 	mu_put_be32(list->data + at, (uint32_t)len);
 }
 
-int move_saved_write(const struct mu_buf *list, struct mu_err *err)
+static int write_file(const char *path, const struct mu_buf *content, struct mu_err *err)
 {
 	int code = files_make_dirs(MOVE_SAVED_DIR, 0700);
 
 	if (!code)
-		code = files_replace(PATH, 0600, (struct mu_view){list->data, list->len});
-	return code ? mu_fail(err, MU_EIO, "cannot write %s: %s", PATH, strerror(-code)) : 0;
+		code = files_replace(path, 0600, (struct mu_view){content->data, content->len});
+	return code ? mu_fail(err, MU_EIO, "cannot write %s: %s", path, strerror(-code)) : 0;
+}
+
+int move_saved_write(const struct mu_buf *list, const struct mu_buf *states, struct mu_err *err)
+{
+	return write_file(STATES, states, err) ? err->code : write_file(PATH, list, err);
 }
 
 bool move_saved_exists(void)
@@ -94,7 +99,7 @@ static void stop_database(const struct move *m)
 	move_report("Slurm:    slurmdbd is stopped; disable it too");
 }
 
-static Mu__SubmitAsk *take_next(struct mu_view *rest, struct mu_arena *arena)
+static Mu__SubmitAsk *unpack_next(struct mu_view *rest, struct mu_arena *arena)
 {
 	if (rest->len < LENGTH_BYTES || mu_get_be32(rest->data) > rest->len - LENGTH_BYTES)
 		return NULL;
@@ -104,6 +109,54 @@ static Mu__SubmitAsk *take_next(struct mu_view *rest, struct mu_arena *arena)
 
 	*rest = (struct mu_view){packed.data + packed.len, rest->len - LENGTH_BYTES - packed.len};
 	return ask && ask->moved && ask->spec ? ask : NULL;
+}
+
+static int take_next(struct mu_view *rest, struct mu_arena *arena, Mu__SubmitAsk **ret, struct mu_err *err)
+{
+	*ret = unpack_next(rest, arena);
+	if (*ret)
+		return 0;
+	(void)mu_fail(err, MU_EIO, "%s is damaged; start Slurm's daemons, and repeat the command", PATH);
+	return MU_EIO;
+}
+
+int move_saved_states(const struct move *m, const struct mu_buf *list, struct mu_buf *ret, struct mu_err *err)
+{
+	for (struct mu_view rest = {list->data, list->len}; rest.len;) {
+		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+		MU_CLEANUP(mu_buf_free) struct mu_buf ids = {0};
+		Mu__SubmitAsk *ask;
+		char *shown;
+
+		for (unsigned count = 0; rest.len && count < IDS_PER_QUERY; count++) {
+			if (take_next(&rest, &arena, &ask, err))
+				return err->code;
+			mu_buf_printf(&ids, "%s%u", ids.len ? "," : "", ask->moved->job);
+		}
+		if (slurm_run(m, WORDS("sacct", "--jobs", (char *)ids.data, "-XnP", "--format=JobID,State"),
+			      &arena, &shown, err))
+			return err->code;
+		mu_buf_str(ret, shown);
+	}
+	return 0;
+}
+
+/* Fails unless Slurm's database shows the jobs of LIST as it did before the controller was stopped. */
+static int confirm(const struct move *m, const struct mu_buf *list, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf before = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf after = {0};
+	int code = files_read(AT_FDCWD, STATES, 0, SIZE_MAX / 2, &before);
+
+	if (code == -ENOENT)
+		return 0;
+	if (code)
+		return mu_fail(err, MU_EIO, "cannot read %s: %s", STATES, strerror(-code));
+	if (move_saved_states(m, list, &after, err))
+		return err->code;
+	if (before.len != after.len || (before.len && memcmp(before.data, after.data, before.len) != 0))
+		return mu_fail(err, MU_EBUSY, "a job was cancelled in Slurm at the last moment");
+	return !m->plan && unlink(STATES) ? mu_fail(err, MU_EIO, "cannot remove %s: %m", STATES) : 0;
 }
 
 static bool has_dependency(const Mu__SubmitAsk *ask)
@@ -145,17 +198,19 @@ int move_saved_submit(struct move *m, struct mu_err *err)
 
 	if (code)
 		return mu_fail(err, MU_EIO, "cannot read %s: %s", PATH, strerror(-code));
+	if (confirm(m, &list, err))
+		return mu_wrap(err,
+			       "no job has moved, and all are held; start slurmctld, and repeat the command");
 	stop_database(m);
 	for (struct mu_view rest = {list.data, list.len}; rest.len;) {
 		MU_CLEANUP(queue_done) struct queue q = {0};
-		Mu__SubmitAsk *ask = take_next(&rest, &q.arena);
+		Mu__SubmitAsk *ask;
 
-		if (!ask)
-			return mu_fail(err, MU_EIO,
-				       "%s is damaged; start Slurm's daemons, and repeat the command", PATH);
+		if (take_next(&rest, &q.arena, &ask, err))
+			return err->code;
 		if (submit(m, &q, ask, &moved, err))
 			return mu_wrap(err, "stopped at job %u; repeat the command", ask->moved->job);
 	}
 	move_report("Queue:    %u %s, and %u are left", moved, m->plan ? "would move" : "moved", m->problems);
-	return m->plan || m->problems ? 0 : move_saved_write(&(struct mu_buf){0}, err);
+	return m->plan || m->problems ? 0 : write_file(PATH, &(struct mu_buf){0}, err);
 }

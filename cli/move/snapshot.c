@@ -22,6 +22,7 @@
 #include "log/client/progress.h"
 #include "log/os/files.h"
 #include "proto/base/min_max.h"
+#include "proto/config/keys.h"
 
 enum { POLL_USEC = 50000, IDLE_POLLS = 200, REPORTED_MAX = 20 };
 
@@ -34,7 +35,7 @@ struct snapshot {
 
 static bool is_running(char *const *field)
 {
-	return move_lists_overlap("RUNNING,CONFIGURING,STOPPED", field[FIELD_STATE]);
+	return mu_list_has("RUNNING,CONFIGURING,STOPPED", field[FIELD_STATE]);
 }
 
 static void omit(struct snapshot *s, uint32_t id, const struct mu_err *why)
@@ -203,8 +204,10 @@ static int configure(struct snapshot *s, struct mu_err *err)
 
 static int copy_queue(struct snapshot *s, struct mu_err *err)
 {
-	if (queue_read(s->m, 0, &s->q, err) || configure(s, err) || move_licenses(s->m, err) ||
-	    slurm_table(s->m, WORDS("sinfo", "--all", "--local", "--noheader"),
+	if (queue_read(s->m, 0, &s->q, err) || configure(s, err))
+		return err->code;
+	move_licenses(s->m);
+	if (slurm_table(s->m, WORDS("sinfo", "--all", "--local", "--noheader"),
 			WORDS("PartitionName", "Available"), &s->q.arena, &s->partitions, err))
 		return err->code;
 	set_partitions(s, "UP");

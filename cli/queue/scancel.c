@@ -25,8 +25,10 @@
 #include "proto/base/map.h"
 #include "proto/base/printable.h"
 #include "proto/config/beside_slurm.h"
+#include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/returned.h"
 #include "proto/value/signals.h"
 #include "proto/value/states.h"
 
@@ -61,7 +63,7 @@ struct scancel {
 	uint32_t het_job; /* its first component was just chosen or declined, which decides for the others */
 	uint32_t *retry; /* pending jobs to signal again; NULL: they are reported instead */
 	size_t retries;
-	const Mu__ConfigRow *active; /* NULL until an ID names no job */
+	const Mu__ConfigRow *active; /* NULL until it is needed */
 };
 
 /* "5", "5.0", "5.batch", and "5_[1-3]" if the command line named those tasks. */
@@ -109,11 +111,76 @@ static bool is_worth_retrying(struct scancel *s, uint32_t job)
 	return row->priority && !row->array_job;
 }
 
-static bool may_be_in_slurm(struct scancel *s, uint32_t job)
+/* A cluster that shares its users with a Slurm leaves the lower IDs to that. */
+static bool may_have_slurm(struct scancel *s)
 {
 	if (!s->active && muster_held_config(s->cli, &s->active, &(struct mu_err){0}))
 		return false;
-	return mu_conf_is_slurm_job_id(s->active->config, job);
+	return s->active->config->first_job_id > 1;
+}
+
+/* Jobs return to Slurm when all partitions are inactive. */
+static bool is_closed(struct scancel *s)
+{
+	Mu__PartitionRow **rows;
+	size_t count;
+
+	if (cli_query_rows(s->cli, MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, (void ***)&rows, &count,
+			   &(struct mu_err){0}))
+		return false;
+	for (size_t i = 0; i < count; i++)
+		if (!mu_list_has(rows[i]->conf->state, "INACTIVE"))
+			return false;
+	return count > 0;
+}
+
+/* Filters select only the jobs of this cluster. */
+static void warn_of_slurm(struct scancel *s)
+{
+	if (cli_caller() || !may_have_slurm(s))
+		return;
+	if (is_closed(s))
+		cli_warning(s->cli, "jobs that have returned to Slurm are not affected; log in again to cancel those");
+	else if (mu_conf_is_beside_slurm(s->active->config))
+		cli_warning(s->cli, "jobs in Slurm are not affected; use in-slurm scancel for those");
+}
+
+/* The ID in Slurm of a job that has returned to it, or 0. */
+static uint32_t find_returned(struct scancel *s, uint32_t job)
+{
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_ACCT);
+	uint32_t slurm_id = 0;
+	void **rows;
+	size_t count;
+
+	query.job = &job;
+	query.n_job = 1;
+	if (cli_query_all(s->cli, &query, &mu__hist_row__descriptor, &rows, &count, &(struct mu_err){0}))
+		return 0;
+	for (size_t i = 0; i < count && !slurm_id; i++) {
+		const Mu__HistRow *row = rows[i];
+
+		if (row->job)
+			slurm_id = mu_job_returned_as(row->job);
+	}
+	return slurm_id;
+}
+
+/* For a JOB that this cluster does not have, or that has ended here. Returns whether it may be in Slurm. */
+static bool complain_of_slurm(struct scancel *s, uint32_t job)
+{
+	if (!may_have_slurm(s))
+		return false;
+	uint32_t slurm_id = find_returned(s, job);
+
+	if (slurm_id)
+		cli_error(s->cli, "Kill job error on job id %u: it has returned to Slurm as job %u; log in again, and cancel that",
+			  job, slurm_id);
+	else if (mu_conf_is_slurm_job_id(s->active->config, job))
+		cli_error(s->cli, "Kill job error on job id %u: that is the ID of a job in Slurm; use in-slurm scancel", job);
+	else
+		return false;
+	return true;
 }
 
 static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t step, int code,
@@ -127,8 +194,7 @@ static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t st
 	/* Otherwise a job that is over already is no failure, and is told only to those who watch. */
 	bool over = gone && !looked_up && (code == MU_EALREADYDONE || !has_step);
 
-	if (gone && may_be_in_slurm(s, job)) {
-		cli_error(s->cli, "Kill job error on job id %u: that is the ID of a job in Slurm; use in-slurm scancel", job);
+	if (gone && complain_of_slurm(s, job)) {
 		s->exit_code = 1;
 		return;
 	}
@@ -818,6 +884,8 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	} else {
 		by_ids(&s);
 	}
+	if (!s.ids)
+		warn_of_slurm(&s);
 	mu_map_clear(&s.id_links);
 	mu_buf_free(&s.steps);
 	return s.exit_code;

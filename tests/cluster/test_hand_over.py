@@ -96,7 +96,9 @@ def check_foreign_ids(h):
         ran = h.shell(USER, ["bash", "-lc", command])
         check(ran.returncode and ran.stderr and not ran.stdout, "%s gives %d: %s%s", command, ran.returncode, ran.stdout, ran.stderr)
     h.c.run("sbatch", "-d", "afterany:7", "--wrap", "true").refused("job in Slurm")
-    h.c.run("scancel", held, held + 9, user=USER).ok()
+    equal(h.c.run("scancel", held, held + 9, user=USER).ok().err, "", "what a scancel of Muster's IDs says")
+    for option in ("--me", "--name=job"):
+        check("jobs in Slurm are not affected" in h.c.run("scancel", option, user=USER).ok().err, "scancel %s gives no warning", option)
 
 
 def check_changes(h):
@@ -108,7 +110,14 @@ def check_changes(h):
     equal(h.on_muster(), ["bin"], "the shells after one team has gone back")
     (PROFILE / "zzz.sh").write_text(h.site_profile)
     h.command("--hand-over", "chemistry").refused("a login shell of bin", str(DIR))
+    h.command("--hand-over", "all").refused("no shell was switched")
     (PROFILE / "zzz.sh").unlink()
+    equal(h.on_muster(), ["bin"], "the shells after a failed hand-over")
+    with open("/etc/passwd", "a") as passwd:
+        passwd.write("JSmith:x:4711:100::/nonexistent:/bin/sh\n")
+    h.c.run("sacctmgr", "-i", "add", "user", "jsmith", "account=chemistry").ok()
+    h.command("--hand-over", "chemistry").ok()
+    equal(h.reaches("JSmith"), "muster", "the shell of a user whom Slurm has in lower case")
 
 
 def check_everybody(h):

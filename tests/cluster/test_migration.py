@@ -10,7 +10,7 @@ import urllib.request
 import slurm_beside
 from harness import USER, check, equal, test, wait_until
 from slurm_beside import DIR, WORK
-from test_move import Site, notes, reports
+from test_move import Site, check_old_shell, notes, reports
 
 ACCOUNTS = ("add qos high priority=5 maxjobspu=30", "add account lab grptres=cpu=90 qos=normal,high", "add account sub parent=lab",
             "add user %s account=sub qos-=high" % USER)
@@ -107,7 +107,7 @@ def check_moves_again(s):
     reports(s.move().ok(), {1: "moved (", 2: "moved ("})
     for _ in range(2):
         s.slurm.restart()
-        reports(s.move("--return").ok(), {1: "returned", 2: "returned"})
+        reports(s.give_back().ok(), {1: "returned", 2: "returned"})
         wait_until("the purge of the returned jobs", 60, lambda: not s.words("squeue", "-h", "-t", "all"))
         reports(s.switch().ok(), {1: "moved (", 2: "moved ("})
     s.c.run("scontrol", "release", "1,2", user=USER).ok()
@@ -134,14 +134,15 @@ def check_own_jobs_return(s):
     s.slurm.do("scontrol update PartitionName=debug State=down")
     for call in ("JobId=7 .*moved", "JobId=8 .*returning", "release 7"):
         s.slurm.before(call, "false")
-        s.move("--return").refused("repeat")
+        s.give_back().refused("repeat")
         if call.endswith("moved"):
             check("return was interrupted" in s.move("--queue", "--plan").refused().out, "an unmarked copy would move")
             s.slurm.do("scontrol release 7", USER)
             s.slurm.expect("echo $((($(date +%s -d $(squeue -h -j 7 -O EligibleTime)) - $(date +%s)) / 86400 > 3000))", "1")
-    reports(s.move("--return").refused("attention"), {**dict.fromkeys([first, *others], "returned as"), odd: "--retries"})
+    reports(s.give_back().refused("attention"), {**dict.fromkeys([first, *others], "returned as"), odd: "--retries"})
     equal(s.words("squeue", "-h", "-o", "%i"), [str(odd)], "the jobs left in Muster")
     s.words("scancel", odd)
+    check_old_shell(s, {array: 6, first: 7})
     s.slurm.expect("squeue -h -j 7 -o %j/%l/%m/%k/%u; squeue -h -j 8 -o %E; squeue -h -j 9 -o %r",
                    "a", "b/7:00/300M/mine/" + USER, "afterok:7(unfulfilled)", "JobHeldUser")
     return array
@@ -152,7 +153,7 @@ def check_files(s):
                   "modify account lab set QuotaTRES=gres/gpu=2 MaxWall=1-0 description=no#1",
                   "modify account sub set GrpTRES=gres/gpu:test=1 MaxTRES=mem=2G,gres/gpu=1 fairshare=parent"):
         s.words("sacctmgr", "-i", *words.split())
-    s.move("--return", "--into", WORK / "back").ok()
+    s.give_back("--into", WORK / "back").ok()
     check("QuotaTRES=" in (WORK / "back/muster-accounts.cfg").read_text(), "the dump lacks what Slurm cannot hold")
     seconds = sum(map(int, s.words("sacct", "-anXP", "-S2000-01-01", "-o", "CPUTimeRAW")))
     check("|%s|cpu|%d\n" % (USER, seconds) in (WORK / "back/usage.txt").read_text(), "the usage lacks %d CPU seconds", seconds)
@@ -166,7 +167,7 @@ def check_tables_stay(s):
     def stays(options, why):
         (WORK / "table").write_text("#SCRON --chdir=/tmp %s\n0 3 29 2 * true\n" % options)
         s.c.run("scrontab", WORK / "table", user=USER).ok()
-        out = s.move("--return").refused("attention").out
+        out = s.give_back().refused("attention").out
         check(why in out, "the report: %s", out)
 
     s.configure("ScronParameters=enable")
@@ -176,7 +177,7 @@ def check_tables_stay(s):
     s.slurm.before("scrontab .* -l", "false")
     stays("", "cannot read its owner's table")
     s.slurm.do("scrontab -l | grep kept; scrontab -r", USER)
-    check("Table of %s: returned" % USER in s.move("--return").ok().out, "the table did not return")
+    check("Table of %s: returned" % USER in s.give_back().ok().out, "the table did not return")
     s.slurm.do("scrontab -r", USER)
 
 
@@ -184,14 +185,14 @@ def check_races(s):
     """These act in the middle of a return, so they need a real Slurm."""
     array = s.c.sbatch("-H", "-a", "1-3", "job", user=USER, cwd=WORK)
     s.slurm.before("returning.*Dependency", ". %s/env.sh; scancel %d_2" % (s.c.dir, array))
-    reports(s.move("--return").ok(), {array: "returned"})
+    reports(s.give_back().ok(), {array: "returned"})
     s.slurm.expect("squeue -hr -o %K", "1", "3")
     job = s.c.sbatch("-H", "-J", "early", "--wrap", "sleep 300", user=USER, cwd=WORK)
     s.slurm.before("moved", "false")
-    s.move("--return").refused("repeat")
+    s.give_back().refused("repeat")
     s.slurm.do("id=$(squeue -h -n early -o %i); scontrol update JobId=$id StartTime=now; scontrol release $id")
     s.slurm.expect("squeue -h -n early -o %t", "R")
-    reports(s.move("--return").refused("attention"), {job: "CONFLICT"})
+    reports(s.give_back().refused("attention"), {job: "CONFLICT"})
     s.slurm.expect("squeue -h -n early -o %t", "R")
 
 

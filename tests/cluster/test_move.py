@@ -1,6 +1,5 @@
 """Moving a queue from Slurm and back. tests/compat/README.md says how to run these against real Slurm, and record it."""
 import collections
-import json
 import os
 import pwd
 import re
@@ -60,6 +59,18 @@ class Site:
         self.slurm.close()
         self.slurm.expect("squeue -h -t R,CG")
         return self.move("--queue", *words)
+
+    def set_partitions(self, state):
+        for name in self.words("sinfo", "-aho", "%R"):
+            self.words("scontrol", "update", "PartitionName=" + name, "State=" + state)
+
+    def give_back(self, *words):
+        """A return, for which Muster is closed."""
+        self.set_partitions("INACTIVE")
+        self.move("--hand-back", "all").ok()
+        result = self.move("--return", *words)
+        self.set_partitions("UP")
+        return result
 
     def words(self, *command):
         return self.c.run(*command, env={"TZ": "UTC"}).ok().out.split()
@@ -175,6 +186,7 @@ def check_races(s):
     s.slurm.expect("squeue -h -O JobID,Reason,admin_comment | grep -E 'Held|muster' | cut -c1-2 | tr -d _", "8", "9", "22")
     s.slurm.before("shutdown slurmctld", "scancel 22_2")
     s.switch("--accept-ambiguous").refused("cancelled in Slurm at the last moment", "start slurmctld")
+    s.move().refused("cancelled in Slurm at the last moment", "start slurmctld")
     equal(s.words("squeue", "-h"), [], "jobs in Muster")
     s.slurm.restart()
 
@@ -182,10 +194,13 @@ def check_races(s):
 def check_switch(s):
     """Muster has room for each job, but at first not for all."""
     s.configure("MaxJobCount=20")
+    s.slurm.do("sacctmgr -i add account last")
     first = s.switch("--accept-ambiguous").refused("attention")
     check("slurmctld is stopped" in first.out and "slurmdbd is stopped" in first.out and "Job 20: waits in" in first.out, "%s", first.out)
     s.slurm.do("for command in 'scancel 8' 'sacct -j 8'; do if timeout 5 $command; then exit 1; fi; done", USER)
     s.c.run("scancel", 20).refused("in Slurm")
+    equal(s.words("sacct", "-nXP", "-j", 2, "-o", "State") + s.words("sacctmgr", "-nP", "show", "account", "last", "format=Account"),
+          ["COMPLETED", "last"], "the last job and the last account of Slurm")
     subprocess.run(["sed", "-i", "/^MaxJobCount=/d", os.path.join(s.c.dir, "muster.conf")], check=True)
     s.words("scontrol", "reconfigure")
     second = s.move().ok()
@@ -215,9 +230,20 @@ def check_runs(s):
     equal(sorted(note.job for note in notes("start") if note.by == "muster"), ["11", "13", "14", "16", "3_5", "3_7", "6"], "runs in Muster")
 
 
+def check_return_refusals(s):
+    s.slurm.restart()
+    s.slurm.close()
+    s.words("sacctmgr", "-i", "add", "account", "later")
+    before = changes(s)
+    out = s.move("--return").refused("nothing has changed").out
+    equal([text for text in ("State=UP", "State=INACTIVE: ", "--hand-back all") if not re.search("^Not yet: .*" + text, out, re.M)], [],
+          "conditions that are not in " + out)
+    equal((changes(s), [call for call in s.slurm.calls() if "later" in call]), (before, []), "what the refused return has changed")
+    s.slurm.do("scontrol update PartitionName=debug State=UP")
+
+
 def check_return(s):
     own = s.c.sbatch("-d", "afterok:20", "--idle-output=9", "--wrap", "true")
-    s.slurm.restart()
     s.slurm.expect("squeue -h -j 6 -o %V", *s.words("sacct", "-nXP", "-j", 6, "-o", "Submit"))
     s.slurm.do("scontrol release 8 || true", USER)
     # Job 6 has succeeded, which only Muster knows.
@@ -226,18 +252,37 @@ def check_return(s):
     back, left = (8, 9, 10), {20: "link it to job %d" % own, own: "which Slurm lacks", HANDLER: "lacks the result of job 6"}
     reports(s.move("--return", "--plan").refused("attention"), {**dict.fromkeys(back, "would return"), **left})
     s.slurm.before("uhold 8", "false")
-    s.move("--return").refused("repeat")
+    s.give_back().refused("repeat")
     check("complete that with --return" in s.move("--queue", "--plan").refused().out, "a job would move during its return")
-    reports(s.move("--return").refused("attention"), {**dict.fromkeys(back, "returned"), **left})
+    reports(s.give_back().refused("attention"), {**dict.fromkeys(back, "returned"), **left})
     equal(sorted(map(int, s.words("squeue", "-h", "-o", "%i"))), [20, own], "jobs left in Muster")
-    s.slurm.expect("squeue -h -o %i", "8", "9_[1-40:3]", "10", str(HANDLER))
+    s.slurm.expect("squeue -h -o %i", "8", "9_[1-40:3]", "10", "20", str(HANDLER))
     s.slurm.expect("squeue -h -j 8,9,%d -O Reason,admin_comment; squeue -h -j 10 -O EligibleTime,Dependency:40" % HANDLER,
                    "JobHeldUser", "JobHeldUser", "(null)", "JobHeldAdmin", "ask", "first",
                    "2090-01-01T00:00:00", "afterany:8(unfulfilled)")
     s.slurm.expect("sacct -nXP -j 7 -o AdminComment | grep -c 'COMPLETED in Muster on n[4-6]' || true", "1")
     for job in (6, own):
         check("submitted" in s.c.run("muster", "events", "--job", job).ok().out, "muster events lacks the submission of job %d", job)
-    s.words("scancel", 20, own)
+    check_old_shell(s, {8: 8, 9: 9})
+    s.words("scancel", own)
+    s.slurm.do("scancel 20", USER)
+    s.slurm.expect("sacct -nXP -j 20 -o State | cut -c1-9", "CANCELLED")
+    reports(s.move("--return", "--plan").ok(), {20: "would be cancelled"})
+    reports(s.give_back().ok(), {20: "cancelled, because its copy was cancelled"})
+    equal(s.words("squeue", "-h"), [], "jobs left in Muster")
+    s.slurm.expect("squeue -h -o %F", "8", "9", "10", str(HANDLER))
+
+
+def check_old_shell(s, returned):
+    """RETURNED has the jobs' IDs in Slurm. The answers are the same when Muster has only their history."""
+    for _ in range(2):
+        for job, in_slurm in returned.items():
+            for command in (["scancel", job], ["sbatch", "-d", "afternotok:%d" % job, "--wrap", "true"]):
+                s.c.run(*command, user=USER).refused("returned to Slurm as job %d" % in_slurm)
+        wait_until("the purge", 60, lambda: not set(map(str, returned)) & set(s.words("squeue", "-h", "-t", "all", "-o", "%F")))
+    s.set_partitions("INACTIVE")
+    check("returned to Slurm are not affected" in s.c.run("scancel", "-n", "none", user=USER).ok().err, "scancel -n gives no warning")
+    s.set_partitions("UP")
 
 
 def check_odd_holds(s):
@@ -263,7 +308,7 @@ def check_licenses_and_paths(s):
     s.submit("sbatch -H -L ansys@flex:2 job; sbatch -H --wrap '/usr/bin/srun echo ok'; "
              "RUN=/opt/slurm/bin/srun sbatch -H --wrap '$RUN true'; "
              "printf '#!/bin/sh\\n# was: /usr/bin/srun\\nsrun true >/tmp/logs/srun\\n' >plain; sbatch plain", LICENSED + 3)
-    check("License abs@rlm: would be created" in s.move("--queue", "--plan").refused().out, "the plan lacks a license")
+    check("Add license abs@rlm" in s.move("--queue", "--plan").refused().out, "the plan lacks a license")
     equal(s.words("sacctmgr", "-nP", "show", "resource"), [], "the resources after --plan")
     reports(s.switch().refused("attention"), {LICENSED + 1: "calls Slurm's /usr/bin/srun by path", LICENSED + 2: "uses RUN"})
     equal(sorted(s.words("sacctmgr", "-nP", "show", "resource", "withclusters",
@@ -280,7 +325,7 @@ def check_tables(s):
 
     install("/usr/bin/squeue")
     out = s.move().refused("need your attention").out
-    check("Table of %s: cannot move: it calls Slurm's /usr/bin/squeue" % USER in out and "License" not in out, "the report: %s", out)
+    check("Table of %s: cannot move: it calls Slurm's /usr/bin/squeue" % USER in out and "license" not in out, "the report: %s", out)
     install("squeue")
     check("ScronParameters=enable" in s.move("--queue", "--plan").refused().out, "the plan does not name the missing setting")
     s.configure("ScronParameters=enable")
@@ -311,6 +356,7 @@ def check_return_without_muster(s):
     back = s.move("--return", "--without-muster", env=env).ok()
     reports(back, {REQUEUED: "probably run", LICENSED: "no sign of a run", LICENSED + 3: "probably run, see %s/slurm-" % WORK})
     check("Table of %s: returned" % USER in back.out, "the table did not return")
+    check("changes in Muster are lost" in back.out, "the report is silent about the accounts")
     reports(s.move("--return", "--without-muster", env=env).ok(), {})
     s.slurm.expect("squeue -h -n job,plain -o %r; squeue -h -n echo,squeue -o %j", *["JobHeldUser"] * 3, "echo", "squeue")
     s.slurm.expect("scrontab -u %s -l" % USER, *(TABLE % "squeue").split())
@@ -321,8 +367,8 @@ def check_return_without_muster(s):
 
 def odd_queue(t, slurm):
     s = Site(t, slurm)
-    for step in (check_rights, fill_slurm, check_refusals, check_races, check_switch, check_runs, check_return, check_odd_holds,
-                 check_licenses_and_paths, check_tables, check_return_without_muster):
+    for step in (check_rights, fill_slurm, check_refusals, check_races, check_switch, check_runs, check_return_refusals,
+                 check_return, check_odd_holds, check_licenses_and_paths, check_tables, check_return_without_muster):
         step(s)
 
 
@@ -332,13 +378,12 @@ def test_move_recorded(t):
         odd_queue(t, slurm)
 
 
-def plan_with(s, old, new, failing=None):
-    """Replays the first recorded import whose answers have OLD, with NEW in its place. The command FAILING fails."""
+def plan_with(s, old, new):
+    """Replays the first recorded import whose answers have OLD, with NEW in its place."""
     first = '["scontrol show config"'
     imports = (slurm_beside.DATA / "calls").read_text().split(first)
     lines = (first + next(calls for calls in imports if old in calls).replace(old, new)).splitlines()
-    answers = [[call, 1 if call.split()[0] == failing else code, *rest] for call, code, *rest in map(json.loads, lines)]
-    (slurm_beside.DIR / "bin/recorded").write_text("".join(json.dumps(answer) + "\n" for answer in answers))
+    (slurm_beside.DIR / "bin/recorded").write_text("".join(line + "\n" for line in lines))
     (slurm_beside.DIR / "bin/calls").write_text("")
     return s.move("--queue", "--plan")
 
@@ -349,8 +394,7 @@ def test_move_changed_answers(t):
     for option in ("-w /etc/hosts", "--nodefile=hosts"):
         out = plan_with(s, "--chdir=/tmp\\n0 3 29 2 * echo hi\\n5 3 29 2 * squeue", option + "\\n0 3 29 2 * squeue").refused().out
         check("cannot move: it names a file of nodes" in out, "root may read a file that a user's table names: %s", out)
-    out = plan_with(s, "/usr/bin/srun echo ok", "${RUN:-/usr/bin/srun} echo ok", failing="sacctmgr").refused().out
-    check("Licenses: not copied" in out, "the failure of sacctmgr is not reported: %s", out)
+    out = plan_with(s, "/usr/bin/srun echo ok", "${RUN:-/usr/bin/srun} echo ok").refused().out
     check("calls Slurm's /usr/bin/srun by path" in out, "a path in a variable's default is not found: %s", out)
     for command, named in (("$DIR/srun", "$DIR/srun"), ("${DIR}/srun", "${DIR}/srun"), ("$(dirname $0)/srun", "/srun")):
         out = plan_with(s, "/usr/bin/srun echo ok", command + " echo ok").out
@@ -394,8 +438,8 @@ def test_move_real_remainder(t):
         s.c.run("scancel", "1_2", "1_[5,7,9]", user=USER).ok()
         slurm.restart()
         slurm.before("uhold 1", "false")
-        s.move("--return").refused("repeat")
-        reports(s.move("--return").ok(), {1: "returned"})
+        s.give_back().refused("repeat")
+        reports(s.give_back().ok(), {1: "returned"})
         slurm.do("scontrol update NodeName=n[1-3] State=resume; scontrol release 1_[1,3,4,6,8]")
         slurm.expect("squeue -h -j 1")
         equal(sorted((n.job, n.by) for n in notes("start")), [("1_%d" % i, "slurm") for i in (1, 3, 4, 6, 8)], "the runs")
@@ -473,20 +517,23 @@ def test_move_real_nodes(t):
         for node in NODES:
             (WORK / node).touch()
         slurm.expect("sacct -nXP -j 1,2,3 -o State", *["COMPLETED"] * 3)
-        # One import is killed while it holds the jobs, and the next when it has stopped Slurm.
-        for call in ("JobId=22 .*moving", "show cluster"):
-            slurm.before(call, "kill -9 $(cut -d' ' -f4 /proc/$PPID/stat)")
+        # One import is killed while it holds the jobs, the next just after its shutdown of Slurm, and the third before it stops slurmdbd.
+        kill = "kill -9 $(cut -d' ' -f4 /proc/$PPID/stat)"
+        for call, script in (("JobId=22 .*moving", kill), ("scontrol ping", "while scontrol ping; do sleep 0.2; done; " + kill)):
+            slurm.before(call, script)
             equal((s.switch("--accept-ambiguous").code, s.words("squeue", "-h")), (-9, []), "the end of the import, and Muster's jobs")
+        slurm.before("show cluster", kill)
+        equal((s.move().code, s.words("squeue", "-h")), (-9, []), "the end of the import, and Muster's jobs")
         reports(s.move().ok(), dict.fromkeys(jobs, "moved ("))
         own = s.c.sbatch("job", user=USER, cwd=WORK)
         wait_until("all but the held jobs", 180, lambda: len(s.words("squeue", "-h", "-o", "%F")) == 12, 1)
         s.c.run("scontrol", "update", "NodeName=n[1-3]", "State=DRAIN", "Reason=slurm").ok()
         slurm.restart()
-        reports(s.move("--return").ok(), dict.fromkeys((21, *range(40, 51)), "returned"))
+        reports(s.give_back().ok(), dict.fromkeys((21, *range(40, 51)), "returned"))
         slurm.do("scontrol release 21,40", USER)
         slurm.do("scontrol update NodeName=n[1-3] State=RESUME")
         slurm.expect("squeue -h -o %i:%r")
-        first = re.search(r"Muster's next is (\d+)", s.move("--return").ok().out)[1]
+        first = re.search(r"Muster's next is (\d+)", s.give_back().ok().out)[1]
         slurm.configure("MaxJobId=99999", "FirstJobId=" + first)
         last = int(slurm.do("sbatch --parsable job", USER))
         check(last > own, "Slurm continues with the ID %d", last)

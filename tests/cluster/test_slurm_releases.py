@@ -47,7 +47,7 @@ def move_from(t, releases):
                                  **{number: {**job, "ArrayTaskID": "1-2"} for number, (job, _) in arrays.items()}})
         result = s.move().ok()
         reports(result, dict.fromkeys([*jobs, *arrays], "moved ("))
-        check("License solver%s@flex: created" % release.replace(".", "") in result.out, "the report for %s: %s", release, result.out)
+        check("Add license solver%s@flex" % release.replace(".", "") in result.out, "the report for %s: %s", release, result.out)
         for number, (job, shown) in jobs.items():
             equal(set(shown.split()) - set(s.words("scontrol", "show", "job", number)), set(), "missing from %s of %s" % (job, release))
         files += [name for number, (_, names) in arrays.items() for name in names.format(number).split()]
@@ -104,7 +104,7 @@ def test_import_refuses_unknown_slurm(t):
     s.move("--look", LOOK).refused("Problem talking")
 
     s.slurm.become("26.11", {}, storage="(null)")
-    check("Slurm 26.11.3" in s.move("--return").ok().err, "a return to an unknown release gives no warning")
+    check("Slurm 26.11.3" in s.move("--return", "--plan").ok().err, "a return to an unknown release gives no warning")
     s.slurm.become("26.05", {1: {"Exclusive": "RACK"}, 2: {}}, messages={"sacct --jobs 2": "error: no connection"},
                    reservations="ReservationName=r StartTime=3786912000 EndTime=3786915600 Nodes=n1 Users=root QOS=high\n")
     result = s.move().refused("need your attention")

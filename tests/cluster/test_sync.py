@@ -100,10 +100,10 @@ def check_return(s):
     equal([line for line in planned if not line.startswith("Add")],
           ["Change account lab: GrpTRES/mem 1536 -> (none)", "Change user ada: AdminLevel Operator -> None",
            "Remove association of dee in lab", "Remove user dee"], "the plan of the return")
-    equal(difference(s.move("--return").ok()), planned, "the return")
+    equal(difference(s.give_back().ok()), planned, "the return")
     s.slurm.expect("sacctmgr -nP show user format=User,AdminLevel; sacctmgr -nP show assoc account=lab user= format=GrpTRES,MaxJobs",
                    "ada|None", "cy|None", "new|None", USER + "|None", "root|Administrator", "|3")
-    equal(difference(s.move("--return").ok()), [], "a second return")
+    equal(difference(s.give_back().ok()), [], "a second return")
 
 
 def check_brake(s):
@@ -297,7 +297,7 @@ def random_changes(t, is_return):
                 continue
             shown = after
             done.append(command)
-            result = s.move("--return" if is_return else "--sync", "--max-removals=1000")
+            result = s.give_back("--max-removals=1000") if is_return else s.move("--sync", "--max-removals=1000")
             unequal = set(shown) ^ set(of_cluster(target(SHOW)))
             check(not unequal and not result.code, "with SYNC_SEED=%d, after\n%s\n%s%sthe source has %s, and the copy %s", seed,
                   "\n".join(done), result.out, result.err, sorted(unequal & set(shown)), sorted(unequal - set(shown)))

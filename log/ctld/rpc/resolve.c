@@ -19,6 +19,7 @@
 #include "proto/value/array.h"
 #include "proto/value/depend.h"
 #include "proto/schema/pb.h"
+#include "proto/value/returned.h"
 #include "proto/value/states.h"
 #include "query/read/rows.h"
 
@@ -96,6 +97,7 @@ struct ctl_past {
 	int code;
 	struct mu_err err;
 	struct ending last;	      /* its ID is 0 if nothing is known */
+	uint32_t slurm_id;	      /* if its last record is that of a return to Slurm */
 	struct task_set done, failed; /* of an array: the tasks that ended so; otherwise without text */
 };
 
@@ -204,6 +206,9 @@ static void read_past(struct ctl *c, struct ctl_past *p, struct mu_arena *scratc
 		return;
 	p->last = ending_of(past.row[past.count - 1]);
 	for (size_t i = 0; i < past.count; i++)
+		if (past.row[i]->end_pos >= p->last.pos && mu_job_returned_as(past.row[i]))
+			p->slurm_id = mu_job_returned_as(past.row[i]);
+	for (size_t i = 0; i < past.count; i++)
 		array = array || past.row[i]->array_job == p->id;
 	if (array) {
 		p->done = tasks_that(&past, p->id, true, arena);
@@ -266,6 +271,12 @@ static int too_many(struct mu_err *err)
 		       MU_DEPENDS_MAX);
 }
 
+static int has_returned(uint32_t id, uint32_t slurm_id, struct mu_err *err)
+{
+	return mu_fail(err, MU_EDEPENDENCY, "%s: job %u has returned to Slurm as job %u; log in again, and wait for that",
+		       mu_strerror(MU_EDEPENDENCY), id, slurm_id);
+}
+
 /* ITEM is about an array that State has in part or not at all, or about a job that it has not. */
 static int ask_history(struct resolver *r, const struct mu_depend *item, bool here, struct mu_err *err)
 {
@@ -277,6 +288,8 @@ static int ask_history(struct resolver *r, const struct mu_depend *item, bool he
 		return mu_fail(err, p->code, "%s", p->err.text);
 	if (p->asked || !p->last.id)
 		return 0;
+	if (p->slurm_id && !here && !r->submitted->moved)
+		return has_returned(item->job, p->slurm_id, err);
 	if (!p->done.text) {
 		if (!item->has_task)
 			add_job(r, p->last);
@@ -306,7 +319,10 @@ static int resolve_item(struct resolver *r, const struct mu_depend *item, struct
 	const struct sch_state *st = r->c->st;
 	struct sch_array_counts array;
 	bool here = item->job && sch_array_counts(st, item->job, &array);
+	const Mu__JobRow *record = item->job ? sch_job_summary(st, item->job) : NULL;
 
+	if (record && mu_job_returned_as(record))
+		return has_returned(item->job, mu_job_returned_as(record), err);
 	if (!item->job || (here && !item->has_task && item->kind != MU_DEPEND_AFTERCORR))
 		return 0; /* State itself knows of the whole array. */
 	if (mu_map_put_u64(&r->seen, parent_key(item), r))
