@@ -202,6 +202,16 @@ def test_sync_gives_no_right_back(t):
 
 
 @test(sizes="ci full", prolog=False, build="plain")
+def test_sync_of_accounts_needs_no_export(t):
+    s = Sides(t, slurm_beside.Recorded())
+    replay_first_sync()
+    answers = slurm_beside.DIR / "bin/recorded"
+    answers.write_text(answers.read_text().partition('["sacct -aDp')[0])
+    s.move("--sync").refused("Slurm's sacct says")
+    equal(s.show("user ada format=AdminLevel"), ["Administrator"], "a user after a sync whose export has failed")
+
+
+@test(sizes="ci full", prolog=False, build="plain")
 def test_sync_refuses_partial_answers(t):
     s = Sides(t, slurm_beside.Recorded())
     before = s.in_muster(SHOW)
