@@ -253,6 +253,14 @@ void agent_order_sampling(Mu__StepOrder *o, const char *list)
 	o->sample_sec = (uint32_t)strtoul(number, NULL, 10);
 }
 
+static uint32_t site_sample_sec(const struct agent *a)
+{
+	Mu__StepOrder site = MU__STEP_ORDER__INIT;
+
+	agent_order_sampling(&site, mu_conf_stored(a->live, MU_KEY_JobAcctGatherFrequency));
+	return site.sample_sec;
+}
+
 static void order_nice(const struct agent *a, Mu__StepOrder *o)
 {
 	static const char name[] = "SLURM_PRIO_PROCESS=";
@@ -597,7 +605,8 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	s->daemon = stream_fd >= 0 || t->reuses ? DAEMON_STAYS : DAEMON_EXITS;
 	if (s->daemon == DAEMON_STAYS && !again)
 		agent_spare_wish(s);
-	memory_limit_send(a, t, s);
+	if (memory_limit_queue(a, t, s, site_sample_sec(a)))
+		agent_step_flush(s);
 	*ret = s;
 	diag_debug("job %u step %s: muster-shepherd pid %d", order->job, word, s->pid);
 	return 0;

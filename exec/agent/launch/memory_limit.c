@@ -1,23 +1,20 @@
 /* exec/agent/launch/memory_limit.c: see memory_limit.h. */
 #include "exec/agent/launch/memory_limit.h"
 
-#include "exec/agent/launch/agent_launch.h"
 #include "exec/common/shepherd.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 
 /* A job can ask for more samples than the site, but not for fewer. 0 means none. */
-static uint32_t interval_sec(const struct agent *a, const Mu__StepOrder *step)
+static uint32_t interval_sec(uint32_t site_sec, const Mu__StepOrder *step)
 {
-	Mu__StepOrder site = MU__STEP_ORDER__INIT;
-
-	agent_order_sampling(&site, mu_conf_stored(a->live, MU_KEY_JobAcctGatherFrequency));
-	if (!site.sample_sec || (step->sample_sec && step->sample_sec < site.sample_sec))
+	if (!site_sec || (step->sample_sec && step->sample_sec < site_sec))
 		return step->sample_sec;
-	return site.sample_sec;
+	return site_sec;
 }
 
-void memory_limit_send(const struct agent *a, const struct agent_attempt *t, struct agent_step *s)
+bool memory_limit_queue(const struct agent *a, const struct agent_attempt *t, struct agent_step *s,
+			uint32_t site_sample_sec)
 {
 	uint64_t mib = s->order->mem_mib;
 	uint8_t payload[20];
@@ -25,10 +22,10 @@ void memory_limit_send(const struct agent *a, const struct agent_attempt *t, str
 	if (!mib && t->order->here)
 		mib = t->order->here->mem_mib;
 	if (!mib || !mu_conf_JobAcctGatherParams_OverMemoryKill(a->live))
-		return;
+		return false;
 	mu_put_be64(payload, mib << 20);
 	mu_put_be64(payload + 8, (mib << 20) * (uint64_t)mu_conf_VSizeFactor(a->live) / 100);
-	mu_put_be32(payload + 16, interval_sec(a, s->order));
+	mu_put_be32(payload + 16, interval_sec(site_sample_sec, s->order));
 	stream_put(&s->out, EXE_SHEPHERD_MEMORY_LIMIT, 0, payload, sizeof payload);
-	agent_step_flush(s);
+	return true;
 }

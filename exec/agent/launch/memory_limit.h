@@ -4,7 +4,8 @@
 
 #include "exec/agent/runtime/agent.h"
 
-/* Tells the daemon of S, which has just been started, its limits, if it has any. They last as long as the step. */
-void memory_limit_send(const struct agent *a, const struct agent_attempt *t, struct agent_step *s);
+/* Queues the limits of S for its daemon, which has just been started; false if it has none. They last as long as the step. */
+bool memory_limit_queue(const struct agent *a, const struct agent_attempt *t, struct agent_step *s,
+			uint32_t site_sample_sec);
 
 #endif
