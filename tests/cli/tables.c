@@ -375,7 +375,7 @@ Test(cli, environment)
 	    {NULL, "A=1;B=2;SLURM_X=3;"},
 	    {"ALL", "A=1;B=2;SLURM_X=3;"},
 	    {"NONE", "SLURM_X=3;"},
-	    {"NIL", ""},
+	    {"NIL", "SLURM_X=3;"},
 	    {"A", "SLURM_X=3;A=1;"},
 	    {"A=7", "SLURM_X=3;A=7;"},
 	    {"ALL,A=7", "B=2;SLURM_X=3;A=7;"},

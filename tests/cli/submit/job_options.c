@@ -70,7 +70,7 @@ Test(job_options, exports)
 	    {"all", "PATH=/bin A=1 B=2 HOME=/h SLURM_X=y A_B=3 "},
 	    {"", "PATH=/bin A=1 B=2 HOME=/h SLURM_X=y A_B=3 "},
 	    {"NONE", "SLURM_X=y "},
-	    {"NIL", ""},
+	    {"NIL", "SLURM_X=y "},
 	    {"A", "SLURM_X=y A=1 "},
 	    {"A=7", "SLURM_X=y A=7 "},
 	    {"ALL,A=7", "PATH=/bin B=2 HOME=/h SLURM_X=y A_B=3 A=7 "},
@@ -91,7 +91,7 @@ Test(job_options, exports)
 	    {"$A", "SLURM_X=y "},
 	    {"A B", "SLURM_X=y "},
 	    {"NONE,A", "SLURM_X=y A=1 "},
-	    {"A,NIL", "A=1 "},
+	    {"A,NIL", "SLURM_X=y A=1 "},
 	};
 	for (size_t i = 0; i < ROWS(row); i++) {
 		struct mu_buf out = {0};

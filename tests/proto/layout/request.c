@@ -100,8 +100,9 @@ Test(request, step_counts)
 	    {{SET(nodes_min, 3), SET(ntasks, 2)}, MU_STEP_OWN, MU_STEP_FROM_JOB, 0, 2, 2},
 	    {{SET(nodes_min, 3), SET(ntasks, 2)}, MU_STEP_FROM_JOB, MU_STEP_OWN, 0, 3, 3},
 	    {{SET(nodes_min, 3), SET(ntasks, 2)}, MU_STEP_OWN, MU_STEP_OWN, 0, 2, 0},
-	    {{SET(nodes_min, 3), SET(ntasks_per_node, 2)}, MU_STEP_UNSET, MU_STEP_FROM_JOB, 2, 4, 2},
-	    {{SET(nodes_min, 3), SET(ntasks, 6)}, MU_STEP_FROM_JOB, MU_STEP_FROM_JOB, 1, 6, 1},
+	    {{SET(nodes_min, 3), SET(ntasks_per_node, 2)}, MU_STEP_UNSET, MU_STEP_FROM_JOB, 2, 6, 3},
+	    {{SET(nodes_min, 3), SET(ntasks, 6)}, MU_STEP_FROM_JOB, MU_STEP_FROM_JOB, 1, 6, 3},
+	    {{SET(ntasks_per_node, 2)}, MU_STEP_UNSET, MU_STEP_UNSET, 2, 4, 2},
 	};
 	for (size_t i = 0; i < ROWS(row); i++) {
 		Mu__StepAsk ask = {.n_nodes_required = row[i].named};
