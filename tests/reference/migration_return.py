@@ -34,7 +34,7 @@ def from_pilot(site):
     site.refused_step("node-back", "still has jobs in Muster", "n1")
     site.output("touch finish", "bob", "n1")
     site.wait_for("ls finished", "finished", "bob", "n1")
-    site.wait_for("pgrep -c -u bob", "0", host="n1")
+    site.wait_for("muster-agent --list-jobs /var/spool/muster/n1 | grep -c busy", "0", host="n1")
     site.step("node-back", host="n1")
     equal(site.output("sinfo -hN -p batch -t drain -o '%N %E'"), "n1 " + BROKEN, "the drained nodes in Slurm")
     site.output("scontrol update NodeName=n1 State=RESUME")
