@@ -156,7 +156,7 @@ struct sch_reclaim {
 enum sch_borrow_choice { SCH_BORROW_IF_REQUEUED, SCH_BORROW_YES, SCH_BORROW_NO };
 
 struct sch_run {
-	struct sch_job *next; /* may be NULL; see sched/job/next_run.h */
+	struct sch_job *next;  /* may be NULL; see sched/job/next_run.h */
 	bool licenses_changed; /* these two as in JobRow */
 	struct sch_str *licenses_at_start;
 	struct sch_recovery recovery;
