@@ -8,6 +8,7 @@
  *   4. The copies of jobs that have ended are cancelled. Those of jobs that stay are kept for a later return. */
 #include "cli/move/back.h"
 
+#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -345,10 +346,14 @@ static int return_held(const struct move *m, struct queue *q, struct queue_job *
 		return err->code;
 	const char *key = strstr(shown, "\n   StdOut="), *value = key ? strchr(key, '=') + 1 : "";
 	const char *path = mu_arena_printf(&q->arena, "%.*s", (int)strcspn(value, "\n"), value);
+	int failure = stat(path, &output) ? errno : 0;
 
 	if (j->tasks)
 		verdict = "any of its tasks may have run or been cancelled";
-	else if (!stat(path, &output) && S_ISREG(output.st_mode) &&
+	else if (failure == EACCES)
+		verdict =
+		    mu_arena_printf(&q->arena, "it may have run or been cancelled; root cannot see %s", path);
+	else if (!failure && S_ISREG(output.st_mode) &&
 		 output.st_mtime >= queue_number(j->field[FIELD_SUBMIT]))
 		verdict = mu_arena_printf(&q->arena, "it has probably run, see %s", path);
 	if (j->hold == HOLD_NONE)

@@ -59,7 +59,8 @@ def from_switch(site):
     site.step("hand-back")
     report = site.step("return-alone")
     site.switch_nodes("node-back", site.nodes)
-    check("Job %s: returned held (carol): it has probably run" % ran in report, "the job that has run is not named: %s", report)
+    # The homes are on NFS with root_squash.
+    check("Job %s: returned held (carol): it may have run" % ran in report, "the job that has run is not named: %s", report)
     site.step("remove")
     site.output("scontrol update JobId={0} StartTime=now; scontrol release {0}".format(waiting), "carol")
     site.wait_for("squeue -h -o '%i %r'", ran + " JobHeldUser")
