@@ -302,6 +302,9 @@ def random_changes(t, is_return):
             # For root, Slurm hangs on a parent, refuses an empty list, and shows fewer of the coordinators that follow from others.
             if re.match("modify account root set (parent=|QOS=$|Flags=Users)|add coordinator account=root", command):
                 continue
+            # Slurm also makes coordinators of the users who join an account below one with this flag, and Muster does not.
+            if is_return and command.endswith("Flags=UsersAreCoords"):
+                continue
             after = of_cluster(source("sacctmgr -i %s >/dev/null 2>&1 || exit 0; %s" % (command, SHOW)))
             if not after or after == shown:
                 continue

@@ -108,6 +108,7 @@ def switch(site):
     site.run("scancel " + wide, "alice", login=False).refused("Unable to contact")
     own.close()
     site.save("moved", wide)
+    teams.keep_from_cancelling(site, moved)
     site.output(MUSTER + "for job in %s; do scontrol release $job || true; done" % " ".join(moved))
     teams.wait_until_seen(site, set(moved) - {wide, *handlers})
 

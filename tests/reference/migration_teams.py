@@ -62,6 +62,13 @@ def wait_for_rounds(site, count=2):
     return {user: set(rounds(user)[before[user]:]) for user in USERS}
 
 
+def keep_from_cancelling(site, ids):
+    """For held jobs that are about to be released. A job that has begun to run can still be cancelled."""
+    for user in USERS:
+        site.output("printf 'released %%s\\n' %s >>/tmp/cluster/%s.log" % (" ".join(ids), user), user)
+    finish_rounds(site)
+
+
 def wait_until_seen(site, ids):
     def have_been_seen():
         finish_rounds(site)
