@@ -147,7 +147,7 @@ static enum nss_status find_host(const char *name, const void *address, int fami
 		if (name && strcasecmp(name, host->name) != 0 &&
 		    (!host->alias[0] || strcasecmp(name, host->alias) != 0))
 			continue;
-		if (!name && memcmp(address, &host->address, address_size(family)) != 0)
+		if (address && memcmp(address, &host->address, address_size(family)) != 0)
 			continue;
 		host->addresses[0] = (char *)&host->address;
 		host->aliases[0] = host->alias[0] ? host->alias : NULL;
