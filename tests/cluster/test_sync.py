@@ -280,11 +280,29 @@ def random_change(rng, shown, cluster):
     return rng.choices(list(choices), list(choices.values()))[0]
 
 
+def with_all_coordinators(lines):
+    """Adds those who are coordinators of an account above, or by its flag. After a move of accounts, Slurm lists only some of them."""
+    associations = [line.split(" ", 1)[1].split("|") for line in lines if line.startswith("association ")]
+    accounts = {row[0]: row for row in (line.split(" ", 1)[1].split("|") for line in lines if line.startswith("account "))}
+    parents = {row[0]: row[3] for row in associations if not row[1]}
+
+    def coordinators(name):
+        if not name:
+            return set()
+        found = set(accounts[name][3].split(",")) | coordinators(parents[name])
+        if accounts[name][4] == "UsersAreCoords":
+            found |= {row[1] for row in associations if row[0] == name}
+        return found - {""}
+    return [line for line in lines if not line.startswith("account ")] + [
+        "account " + "|".join([*row[:3], ",".join(sorted(coordinators(name))), row[4]]) for name, row in accounts.items()]
+
+
 def of_cluster(output):
     """The lines of SHOW, without the accounts and the users without rights that stay after their last association."""
     placed = set(re.findall(r"^association ([^|]*)", output, re.M))
     lines = [line for line in output.splitlines() if not re.fullmatch(r"user \w+\|None\|\|", line)]
-    return sorted(line for line in lines if not line.startswith("account ") or re.split("[ |]", line)[1] in placed)
+    lines = [line for line in lines if not line.startswith("account ") or re.split("[ |]", line)[1] in placed]
+    return sorted(with_all_coordinators(lines))
 
 
 def random_changes(t, is_return):
