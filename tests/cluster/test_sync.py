@@ -323,6 +323,10 @@ def random_changes(t, is_return):
             # Slurm also makes coordinators of the users who join an account below one with this flag, and Muster does not.
             if is_return and command.endswith("Flags=UsersAreCoords"):
                 continue
+            # When an account moves in Slurm, those below it keep the coordinators of the old place.
+            moved = re.match(r"modify account (\w+) set parent=", command)
+            if is_return and moved and any(re.match(r"association \w+\|\|\|%s\|" % moved[1], line) for line in shown):
+                continue
             after = of_cluster(source("sacctmgr -i %s >/dev/null 2>&1 || exit 0; %s" % (command, SHOW)))
             if not after or after == shown:
                 continue
