@@ -215,7 +215,8 @@ static void finish(struct shep_step *s)
 	end.start_usec = s->start_usec;
 	end.end_usec = exe_wall_usec() - (exe_boot_usec() - s->record.empty_boot_usec);
 	end.span_usec = s->record.empty_boot_usec - s->start_boot_usec;
-	end.has_srun_lost = end.srun_lost = s->order->is_part && s->has_lost_srun;
+	if (s->order->is_part)
+		end.has_srun_lost = end.srun_lost = s->has_lost_srun;
 	end.usage = &usage;
 	end.first_failure = s->first_failure;
 	end.by_uid = s->record.by_uid;
