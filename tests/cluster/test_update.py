@@ -166,11 +166,11 @@ def test_wishes(t):
     lines = sorted(c.read("lead-%d" % job).splitlines())
     equal(lines[-1], "script on n2", "where the script ran")
     equal(sorted(line.split(": ")[1] for line in lines[:-1]), ["n1", "n2"], "where the tasks ran")
-    # Nor need the first node be the first by name where weights say otherwise.
+    # Weights choose nodes, but do not order them.
     c.run("scontrol", "update", "NodeName=n1", "Weight=9").ok()
     job, row = ran("-N2", "-n2", "-o", "heavy-%j", "--wrap", "srun -l sh -c 'echo $SLURM_NODEID $SLURMD_NODENAME'")
-    equal((row["BatchHost"], row["JobState"]), ("n2", "COMPLETED"), "the node of least weight")
-    equal(sorted(c.read("heavy-%d" % job).splitlines()), ["0: 0 n2", "1: 1 n1"], "the order of the nodes")
+    equal((row["BatchHost"], row["JobState"]), ("n1", "COMPLETED"), "the first node")
+    equal(sorted(c.read("heavy-%d" % job).splitlines()), ["0: 0 n1", "1: 1 n2"], "the order of the nodes")
     for words in (["--hint=nomultithread"], ["--gres-flags=enforce-binding", "--gres=gpu:test:1"], ["--gres-flags=disable-binding"], ["--time-min=1", "-t5"]):
         equal(ran("-n1", *words, "--wrap", "true")[1]["JobState"], "COMPLETED", "a job with %s" % words)
     c.run("scontrol", "update", "PartitionName=%s" % part, "AllocNodes=elsewhere").ok()
