@@ -44,6 +44,7 @@ struct sch_shape {
 	bool fewest;		 /* of a range of nodes the least, not the most */
 	bool grows;		 /* tasks follow from the number of nodes */
 	bool cpus_given;	 /* the job names its CPUs per task */
+	bool mincpus_selects;	 /* MINCPUS must be free on each node, but the tasks decide how many it gets */
 	bool gpus_without_tasks; /* --gpus, and no option that implies a number of tasks */
 	bool user_only;		 /* shares nodes with jobs of its user only */
 	bool arbitrary;		 /* REQUIRED may name a node once for each of its tasks */
@@ -63,6 +64,7 @@ struct sch_shape {
 	uint32_t switches; /* leaf switches at most; 0: any */
 	int64_t switches_wait_sec;
 	struct sch_str *features, *prefer, *batch, *required, *excluded;
+	struct sch_str *node_counts; /* as in JobSpec; NULL: any from NODES_MIN to NODES_MAX */
 	bool near, anywhere; /* only CPUs near its devices; whichever CPUs */
 	bool own_spec;	     /* leaves these to the system, instead of what the node keeps */
 	uint32_t spec_cores, spec_threads;

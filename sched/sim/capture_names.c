@@ -123,6 +123,7 @@ static const struct {
     {"JobSpec", "nodes_required", NODE},
     {"JobSpec", "nodes_excluded", NODE},
     {"JobSpec", "dependency", KEPT},
+    {"JobSpec", "node_counts", KEPT},
     {"JobSpec", "distribution", KEPT},
     {"JobSpec", "array", KEPT},
     {"JobSpec", "licenses", WORD},
