@@ -39,6 +39,7 @@ struct cli_conf {
 	const char *mpi_params;		       /* MpiParams; NULL without */
 	const char *mpi_default;
 	const char *controller_params;	       /* SlurmctldParameters; NULL without */
+	const char *scheduler_params;	       /* SchedulerParameters; NULL without */
 	const char *interactive_step;	       /* InteractiveStepOptions: srun's words for salloc's shell */
 	const char *port_range;		       /* SrunPortRange, as the cluster sends it; NULL: none */
 	struct {
@@ -47,6 +48,11 @@ struct cli_conf {
 		const char *stack, *plugin_dir; /* PlugStackConfig and PluginDir; NULL without */
 		const char *text;		/* plugstack.conf, if it came from a server */
 	} spank;
+	struct {
+		const char *plugins, *parameters; /* CliFilterPlugins and CliFilterParameters; NULL without */
+		const char *lua_version;	  /* MusterLuaVersion */
+		ProtobufCBinaryData script;	  /* cli_filter.lua, if it came from a server */
+	} filter;
 	unsigned port;
 	unsigned message_timeout_sec, kill_wait_sec;
 	unsigned tree_width; /* TreeWidth, as the cluster sends it; 0: the default */

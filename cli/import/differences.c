@@ -17,7 +17,7 @@ struct listing {
 static void print_finding(void *arg, enum mu_conf_finding kind, const char *text)
 {
 	struct listing *listing = arg;
-	bool is_error = kind == MU_CONF_ERROR || kind == MU_CONF_UNPROTECTED;
+	bool is_error = kind == MU_CONF_ERROR || kind == MU_CONF_UNSUPPORTED;
 
 	if (kind != MU_CONF_DIFFERENCE && !is_error)
 		return;

@@ -423,7 +423,7 @@ static void on_finding(void *arg, enum mu_conf_finding kind, const char *text)
 {
 	struct protection_check *k = arg;
 
-	if (kind == MU_CONF_UNPROTECTED && !k->first_finding)
+	if (kind == MU_CONF_UNSUPPORTED && !k->first_finding)
 		k->first_finding = mu_arena_strdup(k->reading.set.arena, text);
 }
 

@@ -93,7 +93,7 @@ static void check_container_keys(struct check *k)
 			k->report(k->arg, MU_CONF_DIFFERENCE,
 				  mu_arena_printf(&k->arena, JOB_CONTAINER_FILE ": %s has no effect", key));
 		else
-			k->report(k->arg, MU_CONF_UNPROTECTED,
+			k->report(k->arg, MU_CONF_UNSUPPORTED,
 				  mu_arena_printf(&k->arena,
 						  "%s: Muster does not have the key %s; correct or remove "
 						  "it, and do a script's work in Prolog or Epilog",
@@ -116,7 +116,7 @@ static void check_unloaded_plugins(struct check *k)
 	(void)plugstack_read(&stack, &(struct mu_err){0});
 	for (const struct plugstack_entry *entry = stack.first; entry; entry = entry->next)
 		if (entry->required)
-			k->report(k->arg, MU_CONF_UNPROTECTED,
+			k->report(k->arg, MU_CONF_UNSUPPORTED,
 				  mu_arena_printf(&k->arena,
 						  "%s: the plugin %s is required, but would not be loaded; "
 						  "set MusterSpank=yes, or remove this line",
@@ -125,7 +125,7 @@ static void check_unloaded_plugins(struct check *k)
 
 static void note_unknown_word(void *arg, enum mu_conf_finding kind, const char *text)
 {
-	if (kind == MU_CONF_UNPROTECTED)
+	if (kind == MU_CONF_UNSUPPORTED)
 		*(bool *)arg = true;
 }
 
@@ -154,7 +154,7 @@ static void check_private_data(struct check *k, const char *value)
 
 	for (const char *word; (word = strsep(&rest, ","));) {
 		if (*word && !is_private(k, word))
-			k->report(k->arg, MU_CONF_UNPROTECTED,
+			k->report(k->arg, MU_CONF_UNSUPPORTED,
 				  mu_arena_printf(&k->arena,
 						  "%s: PrivateData=%.40s: Muster does not use this file; "
 						  "move the option to PrivateData in %s",
@@ -172,7 +172,7 @@ static void on_database_line(void *arg, const struct mu_conf_line *line)
 		if (strcasecmp(s->key, "PrivateData") == 0)
 			check_private_data(k, s->value);
 		if (strcasecmp(s->key, "DisableCoordDBD") == 0 && mu_list_has("yes,true,up,1", s->value))
-			k->report(k->arg, MU_CONF_UNPROTECTED,
+			k->report(k->arg, MU_CONF_UNSUPPORTED,
 				  mu_arena_printf(&k->arena,
 						  "%s: DisableCoordDBD=%s: Muster lets coordinators change "
 						  "their accounts; remove this key, and the coordinators "

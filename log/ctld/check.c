@@ -37,7 +37,7 @@ struct check {
 
 static void on_finding(void *arg, enum mu_conf_finding kind, const char *text)
 {
-	if (kind == MU_CONF_UNPROTECTED)
+	if (kind == MU_CONF_UNSUPPORTED)
 		kind = MU_CONF_ERROR;
 	struct check *k = arg;
 	struct mu_buf *out = &k->found[kind];

@@ -50,7 +50,7 @@ int mu_conf_parse_argument(const char *name, const char *text, mu_conf_reader re
 
 enum mu_conf_finding {
 	MU_CONF_ERROR,	    /* the daemons refuse the configuration */
-	MU_CONF_UNPROTECTED, /* a protection that Muster lacks: no controller starts with the file, or activates it */
+	MU_CONF_UNSUPPORTED, /* a rule of the site that Muster would lose: see ignored.def */
 	MU_CONF_DIFFERENCE, /* users will notice that it does not act as under Slurm */
 	MU_CONF_WARNING,    /* a slip that was corrected, or an obsolete key */
 	MU_CONF_IGNORED	    /* a KEY or KEY=WORD that has no effect and that users will not miss */
@@ -61,6 +61,9 @@ typedef void (*mu_conf_report)(void *arg, enum mu_conf_finding kind, const char 
  * the faulty parts, or NULL if an error ended the check. */
 Mu__Config *mu_conf_check(const char *file, const char *text, mu_conf_reader reader, mu_conf_report report, void *arg,
 			  struct mu_arena *arena);
+
+/* The findings of kind MU_CONF_UNSUPPORTED: each key is a setting, such as MCSPlugin=mcs/user, and its value the message. */
+Mu__KeyList mu_conf_unsupported(const char *file, const char *text, mu_conf_reader reader, void *arg, struct mu_arena *arena);
 
 /* The INDEX-th program of Prolog, Epilog, PrologSlurmctld or EpilogSlurmctld, each of which may be written several
  * times; NULL after the last. The last is stored under KEY, which is all that version 0.1.0 reads, and the others under

@@ -20,7 +20,7 @@ static const struct ignored_row {
 	enum mu_conf_finding kind;
 	const char *text; /* NULL if the setting only tunes Slurm */
 } ignored_rows[] = {
-#define MU_IGNORED_PROTECTS(keys, words, remedy) {keys, words, MU_CONF_UNPROTECTED, remedy},
+#define MU_IGNORED_PROTECTS(keys, words, remedy) {keys, words, MU_CONF_UNSUPPORTED, remedy},
 #define MU_IGNORED_CHANGES(keys, words, effect) {keys, words, MU_CONF_DIFFERENCE, effect},
 #define MU_IGNORED_TUNES(keys, words) {keys, words, MU_CONF_IGNORED, NULL},
 #include "proto/config/ignored.def"
@@ -242,7 +242,7 @@ static void report_lost_confinement(struct conf *c)
 		return;
 	for (size_t i = 0; i < ROWS(keys); i++)
 		if (mu_conf_flag(c->config, keys[i]) && !mu_cgroup_conf_is_on(c->config, keys[i]))
-			conf__tell(c, MU_CONF_UNPROTECTED, "SlurmdParameters=compat_confinement",
+			conf__tell(c, MU_CONF_UNSUPPORTED, "SlurmdParameters=compat_confinement",
 				   "this option no longer confines jobs; add task/cgroup to TaskPlugin, and "
 				   "write ConstrainCores=yes and ConstrainRAMSpace=yes in cgroup.conf");
 }
@@ -267,7 +267,7 @@ void conf__report_effects(struct conf *c)
 		conf__report_ignored(c, "JobContainerType", mu_conf_JobContainerType(config), "");
 	if (conf__list_has(mu_conf_CommunicationParameters(config), "disable_http") &&
 	    mu_conf_extra(config, MU_KEY_MetricsType))
-		conf__tell(c, MU_CONF_UNPROTECTED, "CommunicationParameters=disable_http",
+		conf__tell(c, MU_CONF_UNSUPPORTED, "CommunicationParameters=disable_http",
 			   "MetricsType makes Muster serve HTTP all the same; remove one of the two");
 	const char *ports = mu_conf_SrunPortRange(config);
 	unsigned first, last;

@@ -11,6 +11,8 @@
 
 enum { MU_HEALTH_CHECK_TIMEOUT_SEC = 60 };
 
+int64_t mu_health_check_timeout_sec(const Mu__Config *config);
+
 /* -1 if there is no limit. */
 int64_t mu_program_timeout_sec(const Mu__Config *config); /* PrologEpilogTimeout alone */
 int64_t mu_prolog_timeout_sec(const Mu__Config *config);

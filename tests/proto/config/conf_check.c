@@ -145,25 +145,25 @@ Test(conf_check, classified)
 		const char *text;
 	} rows[] = {
 	    {"", MU_CONF_DIFFERENCE, "ConstrainRAMSpace: on by default"},
-	    {"MCSPlugin=mcs/group", MU_CONF_UNPROTECTED, "line 5: MCSPlugin=mcs/group"},
-	    {"MCSParameters=enforced,select,privatedata", MU_CONF_UNPROTECTED, "ExclusiveUser=YES"},
-	    {"JobSubmitPlugins=lua,pbs", MU_CONF_UNPROTECTED, "JobSubmitPlugins=pbs"},
-	    {"CliFilterPlugins=lua", MU_CONF_UNPROTECTED, "CliFilterPlugins=lua"},
-	    {"PrEpPlugins=prep/script,prep/site", MU_CONF_UNPROTECTED, "PrEpPlugins=prep/site"},
+	    {"MCSPlugin=mcs/group", MU_CONF_UNSUPPORTED, "line 5: MCSPlugin=mcs/group"},
+	    {"MCSParameters=enforced,select,privatedata", MU_CONF_UNSUPPORTED, "ExclusiveUser=YES"},
+	    {"JobSubmitPlugins=lua,pbs", MU_CONF_UNSUPPORTED, "JobSubmitPlugins=pbs"},
+	    {"CliFilterPlugins=lua", MU_CONF_UNSUPPORTED, "CliFilterPlugins=lua"},
+	    {"PrEpPlugins=prep/script,prep/site", MU_CONF_UNSUPPORTED, "PrEpPlugins=prep/site"},
 	    {"PrEpPlugins=prep/script", MU_CONF_IGNORED, "PrEpPlugins=prep/script"},
-	    {"PrivateData=jobs,usgae", MU_CONF_UNPROTECTED, "PrivateData=usgae"},
-	    {"AuthAltParameters=jwks=/k,jwks_audiance=a", MU_CONF_UNPROTECTED, "=jwks_audiance"},
-	    {"AccountingStorageEnforce=limits,nojobs", MU_CONF_UNPROTECTED, "=nojobs"},
-	    {"SlurmctldParameters=disable_triggers", MU_CONF_UNPROTECTED, "=disable_triggers"},
+	    {"PrivateData=jobs,usgae", MU_CONF_UNSUPPORTED, "PrivateData=usgae"},
+	    {"AuthAltParameters=jwks=/k,jwks_audiance=a", MU_CONF_UNSUPPORTED, "=jwks_audiance"},
+	    {"AccountingStorageEnforce=limits,nojobs", MU_CONF_UNSUPPORTED, "=nojobs"},
+	    {"SlurmctldParameters=disable_triggers", MU_CONF_UNSUPPORTED, "=disable_triggers"},
 	    {"SlurmdParameters=compat_confinement", MU_CONF_WARNING, "compat_confinement"},
-	    {"SlurmdParameters=compat_confinement TaskPlugin=task/cgroup", MU_CONF_UNPROTECTED,
+	    {"SlurmdParameters=compat_confinement TaskPlugin=task/cgroup", MU_CONF_UNSUPPORTED,
 	     "ConstrainRAMSpace=yes"},
-	    {"SlurmdUser=slurm", MU_CONF_UNPROTECTED, "SlurmdUser=slurm"},
-	    {"SwitchType=switch/hpe_slingshot", MU_CONF_UNPROTECTED, "=switch/hpe_slingshot"},
+	    {"SlurmdUser=slurm", MU_CONF_UNSUPPORTED, "SlurmdUser=slurm"},
+	    {"SwitchType=switch/hpe_slingshot", MU_CONF_UNSUPPORTED, "=switch/hpe_slingshot"},
 	    {"SwitchType=switch/cray_aries", MU_CONF_DIFFERENCE, "=switch/cray_aries"},
-	    {"JobContainerType=job_container/cncu", MU_CONF_UNPROTECTED, "use job_container/tmpfs"},
+	    {"JobContainerType=job_container/cncu", MU_CONF_UNSUPPORTED, "use job_container/tmpfs"},
 	    {"CommunicationParameters=disable_http", MU_CONF_IGNORED, "=disable_http"},
-	    {"CommunicationParameters=disable_http MetricsType=metrics/openmetrics", MU_CONF_UNPROTECTED,
+	    {"CommunicationParameters=disable_http MetricsType=metrics/openmetrics", MU_CONF_UNSUPPORTED,
 	     "=disable_http"},
 	    {"JobCompType=jobcomp/kafka", MU_CONF_DIFFERENCE, "JobCompType=jobcomp/kafka"},
 	    {"JobCompType=jobcomp/filetxt JobCompLoc=jobs.log", MU_CONF_DIFFERENCE, "absolute path"},
@@ -176,7 +176,7 @@ Test(conf_check, classified)
 	    {"SchedulerParameters=bf_contineu", MU_CONF_WARNING, "check its spelling"},
 	    {"CompleteWait=32", MU_CONF_DIFFERENCE, "completing jobs"},
 	    {"ProctrackType=proctrack/linuxproc", MU_CONF_DIFFERENCE, "daemons that a job leaves"},
-	    {"AccountingStoreFlags=job_comment,no_stdio", MU_CONF_UNPROTECTED,
+	    {"AccountingStoreFlags=job_comment,no_stdio", MU_CONF_UNSUPPORTED,
 	     "AccountingStoreFlags=no_stdio"},
 	    {"SelectTypeParameters=CR_CPU\nNodeName=n3 CPUs=2 ThreadsPerCore=2", MU_CONF_DIFFERENCE,
 	     "share a core"},
@@ -187,12 +187,12 @@ Test(conf_check, classified)
 	    {"AccountingStoreFlags=job_script PurgeJobEnvAfter=30days", MU_CONF_DIFFERENCE,
 	     "MusterKeepEnvironments sets"},
 	    {"AccountingStoreFlags=job_env", MU_CONF_DIFFERENCE, "MusterKeepScripts"},
-	    {"TLSType=tls/s2n", MU_CONF_UNPROTECTED, "no TLS"},
+	    {"TLSType=tls/s2n", MU_CONF_UNSUPPORTED, "no TLS"},
 	    {"TCPTimeout=50", MU_CONF_IGNORED, "TCPTimeout"},
 	    {"FastSchedule=1\nCacheGroups=0", MU_CONF_WARNING, "CacheGroups"},
 	    {"AuthType=auth/none", MU_CONF_ERROR, "run munged"},
 	    {"AuthType=auth/slurm", MU_CONF_WARNING, "run munged"},
-	    {"NamespaceType=namespace/linux", MU_CONF_UNPROTECTED, "share /tmp"},
+	    {"NamespaceType=namespace/linux", MU_CONF_UNSUPPORTED, "share /tmp"},
 	    {"HealthCheckTimeout=120", MU_CONF_DIFFERENCE, "60 seconds"},
 	    {"MetricsType=metrics/statsd", MU_CONF_WARNING, "metrics/openmetrics"},
 	    {"SlurmdHttpAuthParameters=jwks=/k", MU_CONF_WARNING, "without effect"},
@@ -208,7 +208,7 @@ Test(conf_check, classified)
 		MU_CLEANUP(run_done) struct run r = {0};
 
 		cr_expect_eq(!check(&r, rows[i].lines), rows[i].kind == MU_CONF_ERROR, "%s", rows[i].lines);
-		cr_expect_eq(r.found[MU_CONF_UNPROTECTED].len != 0, rows[i].kind == MU_CONF_UNPROTECTED, "%s",
+		cr_expect_eq(r.found[MU_CONF_UNSUPPORTED].len != 0, rows[i].kind == MU_CONF_UNSUPPORTED, "%s",
 			     rows[i].lines);
 		cr_expect(strstr(found(&r, rows[i].kind), rows[i].text), "%s gives %s", rows[i].lines,
 			  found(&r, rows[i].kind));
@@ -293,7 +293,7 @@ Test(conf_check, agrees_with_the_getters)
 		const Mu__Config *c = check(&r, line);
 		bool ignored = strstr(found(&r, MU_CONF_IGNORED), row->name);
 		bool differs = strstr(found(&r, MU_CONF_DIFFERENCE), row->name) ||
-			       strstr(found(&r, MU_CONF_UNPROTECTED), row->name);
+			       strstr(found(&r, MU_CONF_UNSUPPORTED), row->name);
 
 		if (c && mu_conf_word_given(c, word))
 			cr_expect(!ignored, "%s acts, but is reported as ignored", line);
