@@ -1,7 +1,7 @@
 # query: the view in RocksDB, its filters, history. zstd and LZ4 come with RocksDB, which compresses each family by itself.
 query_lib = static_library('mu_query', files(
     'store/apply.c', 'store/archive.c', 'store/backup.c', 'store/base.c', 'store/batch.c', 'store/blob.c',
-    'store/ckpt.c', 'store/completions.c', 'store/cut.c', 'store/frames.c', 'store/hist.c', 'store/image.c', 'store/job_states.c', 'store/keep.c',
+    'store/ckpt.c', 'store/completions.c', 'store/cut.c', 'store/frames.c', 'store/hist.c', 'store/reduced_record.c', 'store/image.c', 'store/job_states.c', 'store/keep.c',
     'store/imported.c', 'store/deleted.c', 'store/dirty_rows.c', 'store/entry_rows.c', 'store/live.c', 'store/live_view.c', 'store/tree.c', 'store/write.c',
     'store/longest_job.c', 'store/lost_records.c', 'store/moment_index.c', 'store/past.c', 'store/pick.c', 'store/rollup.c', 'store/scan.c', 'store/store.c', 'store/view.c',
     'read/acct.c', 'read/answer.c', 'read/job_walk.c', 'read/members.c', 'read/moment.c', 'read/past_rows.c', 'read/plan.c', 'read/private.c', 'read/rows.c',

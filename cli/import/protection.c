@@ -84,6 +84,7 @@ static void read_retention(const struct database *d, struct protection *p)
 	struct period periods[MU_KEEP_TIERS] = {
 	    [MU_KEEP_EVENTS] = jobs, /* The log's entries have all that a job's record has. */
 	    [MU_KEEP_SCRIPTS] = scripts.text ? scripts : jobs,
+	    [MU_KEEP_JOB_DETAILS] = jobs,
 	    [MU_KEEP_JOBS] = longer(jobs, usage),
 	    [MU_KEEP_STEPS] = purge_period(d, "PurgeStepAfter", "ArchiveSteps"),
 	    [MU_KEEP_NODES] = longer(purge_period(d, "PurgeEventAfter", "ArchiveEvents"), usage),
@@ -94,8 +95,7 @@ static void read_retention(const struct database *d, struct protection *p)
 		if (periods[tier].text)
 			p->retention = mu_arena_printf(d->arena, "%s%s=%s\n", p->retention, mu_keep_key(tier),
 						       periods[tier].text);
-	p->keeps_purged_jobs =
-	    strtoll(setting(d, "PurgeJobAfter"), NULL, 10) > 0 && !periods[MU_KEEP_JOBS].text;
+	p->keeps_archived_jobs = strtoll(setting(d, "PurgeJobAfter"), NULL, 10) > 0 && !jobs.text;
 }
 
 int protection_read(const struct move *m, const char *also_private, struct protection *ret,
@@ -128,9 +128,8 @@ const char *protection_lines(const struct move *m, const struct protection *p)
 
 	for (char *rest = mu_arena_strdup(arena, p->retention); *rest;)
 		move_report("Purging:  %s", strsep(&rest, "\n"));
-	if (p->keeps_purged_jobs)
-		move_report("Purging:  job records stay, because Slurm keeps an archive of them or their "
-			    "usage; to purge "
+	if (p->keeps_archived_jobs)
+		move_report("Purging:  job records stay, because Slurm keeps an archive of them; to purge "
 			    "them, set MusterKeepJobs");
 	if (!*p->private_data)
 		return p->retention;

@@ -8,7 +8,7 @@
 struct protection {
 	const char *private_data; /* what either of Slurm's files keeps private; may be "" */
 	const char *retention;	  /* MusterKeep settings, each followed by a newline; may be "" */
-	bool keeps_purged_jobs;	  /* Slurm purges job records, but keeps an archive or their usage */
+	bool keeps_archived_jobs; /* Slurm purges job records, but keeps an archive of them */
 	bool disables_coordinators;
 };
 

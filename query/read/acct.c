@@ -338,6 +338,8 @@ static int try_record(struct answer *a, struct mu_view key, struct mu_view value
 		return 0;
 	if ((value.data[16] & VIEW_HIST_SUPERSEDED) && !a->query->duplicates)
 		return 0;
+	if ((value.data[16] & VIEW_HIST_REDUCED) && !a->each)
+		return 0;
 	MU_CLEANUP(mu_buf_free) struct mu_buf requeued = {0};
 	struct mu_view row = {value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD};
 	if (value.data[16] & VIEW_HIST_REQUEUED)

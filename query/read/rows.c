@@ -523,7 +523,7 @@ static void tell_kept(const struct answer *a, Mu__Rows *ret)
 	    {MU__WHAT__WHAT_ACCT, MU_KEEP_JOBS, true},	  {MU__WHAT__WHAT_USAGE, MU_KEEP_JOBS, false},
 	    {MU__WHAT__WHAT_USAGE, MU_KEEP_NODES, false}, {MU__WHAT__WHAT_USAGE, MU_KEEP_RESERVATIONS, false},
 	    {MU__WHAT__WHAT_MOMENTS, MU_KEEP_JOBS, true}, {MU__WHAT__WHAT_MOMENTS, MU_KEEP_NODES, false},
-	    {MU__WHAT__WHAT_ACTS, MU_KEEP_ACTS, false}};
+	    {MU__WHAT__WHAT_ACTS, MU_KEEP_ACTS, false},	  {MU__WHAT__WHAT_ACCT, MU_KEEP_JOB_DETAILS, true}};
 	const Mu__Query *q = a->query;
 
 	for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {

@@ -16,6 +16,7 @@
 #include "query/store/cut.h"
 #include "query/store/hist.h"
 #include "query/store/pick.h"
+#include "query/store/reduced_record.h"
 #include "query/store/rollup.h"
 #include "query/store/store.h"
 
@@ -378,6 +379,12 @@ static int strip_record(struct keeper *k, rocksdb_writebatch_t *wb, const uint8_
 	return view__hist_strip(k->v, wb, key, k->err);
 }
 
+static int reduce_record(struct keeper *k, rocksdb_writebatch_t *wb, const uint8_t key[8], void *arg)
+{
+	(void)arg;
+	return view__record_reduce(k->v, wb, key, k->err);
+}
+
 static int jobs(struct keeper *k)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map going = {0};
@@ -400,18 +407,19 @@ static int jobs(struct keeper *k)
 	return code;
 }
 
-static int steps(struct keeper *k)
+/* Applies SHORTEN to the records that have passed TIER's period since the last round. */
+static int shorten_records(struct keeper *k, enum mu_keep_tier tier, record_fn shorten, uint64_t *ret_count)
 {
-	int64_t upto = horizon(k, MU_KEEP_STEPS), from = view__kept_usec(k->v, MU_KEEP_STEPS), last;
+	int64_t upto = horizon(k, tier), from = view__kept_usec(k->v, tier), last;
 	int code;
 
 	if (!upto || upto <= from)
 		return 0;
 	pthread_mutex_lock(&k->v->writer);
 	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
-	code = each_record(k, wb, from, upto, strip_record, NULL, &k->round->steps, &last);
-	if (code == 0 && k->round->steps)
-		code = commit(k, wb, MU_KEEP_STEPS, last);
+	code = each_record(k, wb, from, upto, shorten, NULL, ret_count, &last);
+	if (code == 0 && *ret_count)
+		code = commit(k, wb, tier, last);
 	rocksdb_writebatch_destroy(wb);
 	pthread_mutex_unlock(&k->v->writer);
 	k->round->more = k->round->more || (code == 0 && last < upto);
@@ -549,7 +557,9 @@ static int purge_history(struct keeper *k, keep_sign sign, void *arg)
 	if (code == 0)
 		code = checkpoints(k);
 	if (code == 0)
-		code = steps(k);
+		code = shorten_records(k, MU_KEEP_STEPS, strip_record, &k->round->steps);
+	if (code == 0)
+		code = shorten_records(k, MU_KEEP_JOB_DETAILS, reduce_record, &k->round->details);
 	if (code == 0)
 		code = jobs(k);
 	if (code == 0)

@@ -24,7 +24,7 @@ typedef void (*keep_sign)(void *arg, uint64_t pos, const struct mu_hash *stateme
 /* What a round came to. */
 struct keep_round {
 	uint64_t cut_pos; /* entries went up to here; 0: none went */
-	uint64_t jobs, steps, blobs, moments, checkpoints;
+	uint64_t jobs, details, steps, blobs, moments, checkpoints;
 	int64_t due_usec; /* an environment can be purged once the log has an entry of this time; 0: none waits */
 	bool more; /* another round at once would find more */
 };

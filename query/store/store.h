@@ -73,6 +73,7 @@ enum {
 	VIEW_HIST_HEAD = 8 + 8 + 1, /* positions and flags before a HistRow */
 	VIEW_HIST_SUPERSEDED = 1,   /* flag: the job went on in a later record (requeue) */
 	VIEW_HIST_REQUEUED = 2,	    /* flag: the job had finished with this run, and was requeued afterwards */
+	VIEW_HIST_REDUCED = 4,	    /* flag: only usage reports may read it; see reduced_record.h */
 	VIEW_PAST_STATES = 4,	    /* past States kept for --at; each as large as State was then */
 };
 

@@ -2,7 +2,7 @@
 import os
 
 import wire
-from harness import Clients, check, equal, test, wait_until
+from harness import USER, Clients, check, equal, test, wait_until
 from test_clusters import Follower
 from test_history import add, listed, members, promote, wipe
 from test_kills import FAST
@@ -104,6 +104,30 @@ def test_keep(t):
         c.run("muster", "log", "verify", path).ok()
         os.remove(path)
     t.say("entries kept from %s of %d", ", ".join("%d" % first_kept(c, n) for n in c.controllers()), pos)
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_keep_usage_without_details(t):
+    c = t.cluster(nodes=1, controllers=1, settings={"TrackWCKey": "yes"})
+    c.run("sacctmgr", "-i", "add", "account", "lab").ok()
+    c.run("sacctmgr", "-i", "add", "user", USER, "account=lab").ok()
+    job = c.sbatch("-W", "-A", "lab", "--wckey=grant", "-J", "secret", "-o", "/dev/null", "--wrap", "srun sleep 2", user=USER, cwd="/tmp")
+
+    def usage():
+        return [c.run("sreport", "-nP", "-t", "seconds", "cluster", report, "start=now-1day", "end=now+1day").ok().out
+                for report in ("AccountUtilizationByUser", "WCKeyUtilizationByUser")]
+    before = usage()
+    check("|lab|" + USER in before[0] and "|grant|" + USER in before[1], "the reports lack the job: %s", before)
+    check("secret" in c.run("sacct", "-a", "-j", job).ok().out, "sacct lacks the job")
+    keep(c, {"MusterKeepJobDetails": "0-00:00:01"})
+
+    def is_purged():
+        c.sbatch("-H", "--wrap", "true")  # The period runs by the time of the log.
+        return not c.run("sacct", "-an", "-j", job).ok().out
+    wait_until("the purge of job %s" % job, 60, is_purged, 1)
+    listed = c.run("sacct", "-a", "-S", "now-1hour").ok()
+    check("secret" not in listed.out and "purged (MusterKeepJobDetails)" in listed.err, "sacct says %s%s", listed.out, listed.err)
+    equal(usage(), before, "the usage after the purge")
 
 
 @test(build="plain", seconds=240)

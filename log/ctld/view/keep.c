@@ -50,7 +50,8 @@ static void worked(struct ctl *c, void *arg)
 	k->due_usec = k->round.due_usec;
 	if (k->code)
 		diag_error("Cannot purge history: %s", k->err.text);
-	c->purges += k->round.cut_pos || k->round.jobs || k->round.steps || k->round.blobs || k->round.checkpoints;
+	c->purges += k->round.cut_pos || k->round.jobs || k->round.details || k->round.steps || k->round.blobs ||
+		     k->round.checkpoints;
 	if (k->round.cut_pos)
 		diag_info("Purged log entries up to position %llu (MusterKeepEvents).",
 			  (unsigned long long)k->round.cut_pos);
