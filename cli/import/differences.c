@@ -37,7 +37,8 @@ static int read_beside(void *arg, const char *name, struct mu_arena *arena, cons
 	return cli_read_conf_beside((void *)listing->path, name, arena, ret_text, err);
 }
 
-struct import_differences import_print_differences(const char *path, struct mu_arena *arena)
+struct import_differences import_print_differences(const char *path, const char *added_lines,
+						   struct mu_arena *arena)
 {
 	struct listing listing = {.path = path, .arena = arena};
 	struct mu_err err = {0};
@@ -47,6 +48,7 @@ struct import_differences import_print_differences(const char *path, struct mu_a
 		print_finding(&listing, MU_CONF_ERROR, err.text);
 		return (struct import_differences){NULL, listing.errors};
 	}
+	text = mu_arena_printf(arena, "%s\n%s", text, added_lines);
 	const Mu__Config *config = mu_conf_check(path, text, read_beside, print_finding, &listing, arena);
 
 	if (config)

@@ -10,6 +10,8 @@ struct import_differences {
 };
 
 /* Prints the list for the file PATH, with its errors. The configuration is in ARENA. */
-struct import_differences import_print_differences(const char *path, struct mu_arena *arena);
+/* ADDED_LINES are what the import appends to its copy of the file. */
+struct import_differences import_print_differences(const char *path, const char *added_lines,
+						   struct mu_arena *arena);
 
 #endif

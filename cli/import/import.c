@@ -315,7 +315,7 @@ static int import_files(struct cli *c, const struct options *o, struct sandbox *
 	if (o->job_files && !o->check && import_jobs(c, &s, err))
 		return err->code;
 	if (o->conf) {
-		const Mu__Config *config = import_print_differences(o->conf, &c->arena).config;
+		const Mu__Config *config = import_print_differences(o->conf, "", &c->arena).config;
 
 		if (config)
 			filter_trial_run(c, sandbox, o->conf, config, &s);
@@ -343,10 +343,11 @@ static int look(struct move *m, const struct options *o, struct sandbox *sandbox
 	     export_slurm(m, o, accounts, qos, &s, err)))
 		return err->code;
 	const char *conf = o->conf ? o->conf : m->slurm_conf;
+	const char *protection_text = protection_lines(m, &protection);
 
 	sandbox_discard(c, &(struct sandbox){.dir = dir, .is_new = true});
 	if (sandbox_open(c, dir, conf, first_usec_of(&s), sandbox, err) ||
-	    sandbox_configure(c, protection_lines(m, &protection), err))
+	    sandbox_configure(c, protection_text, err))
 		return err->code;
 	if (m->slurm_has_database) {
 		if (mgr_import_accounts(c, accounts, qos, false, err))
@@ -357,7 +358,7 @@ static int look(struct move *m, const struct options *o, struct sandbox *sandbox
 	}
 	if (move_snapshot(m, err))
 		return err->code;
-	const Mu__Config *config = import_print_differences(conf, &c->arena).config;
+	const Mu__Config *config = import_print_differences(conf, protection_text, &c->arena).config;
 
 	if (config && o->conf)
 		filter_trial_run(c, sandbox, conf, config, &s);

@@ -392,7 +392,7 @@ int pilot_configure(struct move *m, const char *dir, struct mu_err *err)
 		    p.first_job_id - 1);
 	const char *written = path_in(&p, dir, "muster.conf");
 
-	if (import_print_differences(written, p.arena).errors)
+	if (import_print_differences(written, "", p.arena).errors)
 		return mu_fail(err, MU_EINVAL,
 			       "musterd will refuse %s; correct the errors above in that file, and check it "
 			       "with musterd -t",

@@ -104,6 +104,14 @@ static size_t print_difference(struct sync *s, struct sync_steps steps)
 	return removals;
 }
 
+static void print_left_out(struct sync *s)
+{
+	for (const struct sync_record *record = s->plan.wanted.first; record; record = record->next)
+		if (sync_plan_leaves_out(&s->plan, &s->target, record))
+			move_report("Left out: %s, because Slurm keeps no user without an association",
+				    record->id);
+}
+
 static void print_failures(struct sync *s)
 {
 	struct sync_steps left = sync_plan_difference(&s->plan, &s->target);
@@ -259,10 +267,11 @@ int sync_accounts(struct move *m, struct sync_options options, struct mu_err *er
 
 	if (check_rights(&s, steps, err) || check_brake(&s, removals, allowed, err))
 		return err->code;
+	if (!m->plan && (mark_intentions(&s, steps, err) || run_rounds(&s, err)))
+		return err->code;
+	print_left_out(&s);
 	if (m->plan)
 		return 0;
-	if (mark_intentions(&s, steps, err) || run_rounds(&s, err))
-		return err->code;
 	print_failures(&s);
 	sync_plan_mark(&s.plan, &s.source, &s.target);
 	return marks_save(&s.marks, err);

@@ -108,9 +108,27 @@ static void plan_removals(struct sync_plan *p, const struct sync_set *source, co
 	}
 }
 
+static void find_members(struct sync_plan *p)
+{
+	for (const struct sync_record *record = p->wanted.first; record; record = record->next)
+		if (record->is.kind == SYNC_ASSOCIATION)
+			add_holders(p, &p->wanted, record, &p->members);
+}
+
+bool sync_plan_leaves_out(const struct sync_plan *p, const struct sync_set *target,
+			  const struct sync_record *record)
+{
+	if (!p->is_return || !record->is.user || !*record->is.user)
+		return false;
+	const char *user = sync_id((struct sync_name){.kind = SYNC_USER, .user = record->is.user}, p->arena);
+
+	return !sync_find(target, user) && !mu_map_get_str(&p->members, user);
+}
+
 void sync_plan_make(struct sync_plan *p, const struct sync_set *source, const struct sync_set *target)
 {
 	plan_copies(p, source, target);
+	find_members(p);
 	plan_removals(p, source, target);
 }
 
@@ -144,7 +162,7 @@ struct sync_steps sync_plan_difference(const struct sync_plan *p, const struct s
 
 	for (size_t i = 0; i < SYNC_KINDS; i++) {
 		for (const struct sync_record *record = p->wanted.first; record; record = record->next) {
-			if (record->is.kind != addition_order[i])
+			if (record->is.kind != addition_order[i] || sync_plan_leaves_out(p, target, record))
 				continue;
 			const struct sync_record *old = sync_find(target, record->id);
 
@@ -289,6 +307,10 @@ void sync_plan_mark(struct sync_plan *p, const struct sync_set *source, const st
 		if (!is_kept && !mu_starts_with(mark->name, MARKS_OF_RESERVATIONS))
 			marks_remove(p->marks, mark->name);
 	}
+	/* Nobody has removed these in Slurm, so they return once their user has an association again. */
+	for (const struct sync_record *record = p->wanted.first; record; record = record->next)
+		if (sync_plan_leaves_out(p, target, record))
+			marks_remove(p->marks, record->id);
 	for (const struct sync_record *record = target->first; record; record = record->next) {
 		const struct sync_record *original = sync_find(source, record->id);
 		bool is_adopted =
@@ -307,6 +329,7 @@ void sync_plan_done(struct sync_plan *p)
 {
 	mu_map_clear(&p->recalled);
 	mu_map_clear(&p->needed);
+	mu_map_clear(&p->members);
 	sync_set_done(&p->wanted);
 	sync_set_done(&p->gone);
 }

@@ -22,7 +22,8 @@ struct sync_plan {
 	struct sync_set gone;	/* shared records that the source no longer has */
 	struct mu_map
 	    needed; /* IDs of what the target's own records need. It stays, and if gone is no longer shared */
-	size_t shared; /* how many of the target's records are shared */
+	struct mu_map members; /* IDs of the users and accounts that the wanted associations belong to */
+	size_t shared;	       /* how many of the target's records are shared */
 	bool removes_all_accounts;
 };
 
@@ -32,6 +33,10 @@ struct sync_steps {
 };
 
 void sync_plan_make(struct sync_plan *p, const struct sync_set *source, const struct sync_set *target);
+/* Slurm makes a user only with an association, and deletes the user with the last one. Tells whether the wanted RECORD is
+ * of a user whom TARGET therefore cannot get. */
+bool sync_plan_leaves_out(const struct sync_plan *p, const struct sync_set *target,
+			  const struct sync_record *record);
 /* All that TARGET lacks of the plan, in an order in which it can be done. */
 struct sync_steps sync_plan_difference(const struct sync_plan *p, const struct sync_set *target);
 /* The same without the parts that must wait for others. */

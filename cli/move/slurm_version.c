@@ -58,9 +58,10 @@ int slurm_version_read(struct move *m, char **ret_config, struct mu_err *err)
 	if (!m->slurm_version)
 		return mu_fail(err, MU_EINVAL, "%s --version shows no version of Slurm; check --slurm-bin",
 			       program);
-	if (check_compared(m, program, version, err) ||
-	    slurm_run(m, WORDS("scontrol", "show", "config"), arena, &config, err))
+	if (check_compared(m, program, version, err))
 		return err->code;
+	if (slurm_run(m, WORDS("scontrol", "show", "config"), arena, &config, err))
+		return mu_wrap(err, "Slurm's daemons must be running");
 	const char *setting = strstr(config, "\nSLURM_VERSION ");
 
 	if (setting) {

@@ -106,6 +106,19 @@ def check_return(s):
     equal(difference(s.give_back().ok()), [], "a second return")
 
 
+def check_administrator_without_association(s):
+    s.change_muster("add account brief", "add user boss account=brief adminlevel=admin", "add coordinator account=lab names=boss")
+    s.give_back().ok()
+    s.slurm.expect("sacctmgr -nP show user boss format=AdminLevel", "Administrator")
+    s.change_muster("delete account brief")
+    for _ in range(2):
+        out = s.give_back().ok().out
+        check("Left out: user boss" in out and "Left out: coordinator boss of lab" in out, "the report: %s", out)
+    s.change_muster("add user boss account=lab")
+    s.give_back().ok()
+    s.slurm.expect("sacctmgr -nP show user boss withcoord format=AdminLevel,Coordinators", "Administrator|lab")
+
+
 def check_brake(s):
     s.move("--sync").ok()
     before = s.in_muster(SHOW)
@@ -127,9 +140,10 @@ def check_protection(t, s):
     s.slurm.configure("ReturnToService", "PrivateData=nodes\nReturnToService")
     s.slurm.configure_database("PrivateData=jobs,usage\nPurgeJobAfter=12\nPurgeStepAfter=2days\nPurgeTXNAfter=6\nArchiveTXN=yes\n")
     equal(derived("usage-stays"), ["PrivateData=jobs,nodes,usage", "MusterKeepEvents=13months", "MusterKeepScripts=13months",
-                                   "MusterKeepSteps=3days"], "the settings if Slurm keeps the usage")
+                                   "MusterKeepSteps=3days", "MusterKeepJobDetails=13months"], "the settings if Slurm keeps the usage")
     s.slurm.configure_database("PrivateData=jobs\nPurgeJobAfter=12\nPurgeEventAfter=30\nPurgeUsageAfter=24\nDisableCoordDBD=yes\n")
-    equal(derived("usage-goes")[3:], ["MusterKeepJobs=25months", "MusterKeepNodes=31months"], "the settings if Slurm purges it")
+    equal(derived("usage-goes")[3:], ["MusterKeepJobs=25months", "MusterKeepNodes=31months", "MusterKeepJobDetails=13months"],
+          "the settings if Slurm purges it")
     s.change_slurm("add account secret", "add user spy account=secret", "add coordinator account=secret names=spy")
     s.move("--sync").refused("set PrivateData=jobs,nodes in")
     equal(s.show("account secret"), [], "what a refused sync has copied")
@@ -157,6 +171,15 @@ def test_move_real_sync(t):
     with slurm_beside.real() as slurm:
         sync_and_return(t, slurm)
     record("sync")
+
+
+@test(sizes="full", seconds=400, prolog=False, build="plain")
+def test_move_real_user_without_association(t):
+    with slurm_beside.real() as slurm:
+        s = Sides(t, slurm)
+        s.change_slurm("add account lab")
+        s.move("--sync").ok()
+        check_administrator_without_association(s)
 
 
 def replay_first_sync(listing="", edit=lambda text: text):
@@ -305,6 +328,21 @@ def of_cluster(output):
     return sorted(with_all_coordinators(lines))
 
 
+def without_users_that_slurm_cannot_make(lines, in_slurm):
+    """LINES without the users who have no association, unless Slurm still has them."""
+    members = {line.split("|")[1] for line in lines if line.startswith("association ")}
+    kept = members | set(re.findall(r"^user ([^|]*)", in_slurm, re.M))
+    result = []
+    for line in lines:
+        kind, _, rest = line.partition(" ")
+        row = rest.split("|")
+        if kind == "account":
+            row[3] = ",".join(name for name in row[3].split(",") if name in kept)
+        if kind not in ("user", "wckey") or row[0] in kept:
+            result.append(kind + " " + "|".join(row))
+    return result
+
+
 def random_changes(t, is_return):
     """SYNC_CHANGES and SYNC_SEED set the count and the seed."""
     count, seed = int(os.environ.get("SYNC_CHANGES", 200)), int(os.environ.get("SYNC_SEED", random.randrange(10 ** 6)))
@@ -333,9 +371,11 @@ def random_changes(t, is_return):
             shown = after
             done.append(command)
             result = s.give_back("--max-removals=1000") if is_return else s.move("--sync", "--max-removals=1000")
-            unequal = set(shown) ^ set(of_cluster(target(SHOW)))
+            copy = target(SHOW)
+            expected = set(without_users_that_slurm_cannot_make(shown, copy) if is_return else shown)
+            unequal = expected ^ set(of_cluster(copy))
             check(not unequal and not result.code, "with SYNC_SEED=%d, after\n%s\n%s%sthe source has %s, and the copy %s", seed,
-                  "\n".join(done), result.out, result.err, sorted(unequal & set(shown)), sorted(unequal - set(shown)))
+                  "\n".join(done), result.out, result.err, sorted(unequal & expected), sorted(unequal - expected))
 
 
 @test(sizes="full", seconds=1800, prolog=False, build="plain")
