@@ -136,7 +136,7 @@ struct sch_recovery {
 	struct sch_str *batch_host_name;
 	struct sch_str *name_at_start; /* these two as in JobRow */
 	int64_t earlier_run_usec;
-	int64_t requeue_usec;
+	int64_t requeue_usec, silent_usec;
 };
 
 /* What a job adds to the load of its user; see sched/state/user_load.h. */
