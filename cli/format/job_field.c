@@ -91,7 +91,8 @@ static inline __attribute__((always_inline)) bool print(enum cli_job_field field
 
 	if (number != JOB_UNSET)
 		put_number(fields[field].type, number, cell, column, out);
-	return out->len > before;
+	/* As in Slurm, an empty comment differs from none. */
+	return out->len > before || (field == JOB_FIELD_comment && cli_job_spec(cell->job)->comment);
 }
 
 int64_t cli_job_field_get(enum cli_job_field field, const struct cli_cell *cell, struct mu_buf *out)

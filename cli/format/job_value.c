@@ -267,6 +267,18 @@ bool job_shows_node_range(const Mu__JobRow *job)
 	return job->state == JOB_PENDING && (spec->nodes_max || !estimated);
 }
 
+void job_put_node_range(const Mu__JobRow *job, struct mu_buf *out)
+{
+	const char *counts = cli_job_spec(job)->node_counts;
+
+	if (counts && job->state == JOB_PENDING)
+		mu_buf_str(out, counts);
+	else if (job_shows_node_range(job))
+		mu_buf_printf(out, "%u-%u", cli_job_node_count(job), job_max_nodes(job));
+	else
+		mu_buf_printf(out, "%u", cli_job_node_count(job));
+}
+
 /* With --gpus-per-task, a task has the CPUs of its GPUs. */
 static uint64_t task_cpus(const Mu__JobRow *job, uint32_t cpus_per_gpu)
 {
@@ -399,6 +411,10 @@ const char *job_oversubscribe(const Mu__JobRow *job)
 		return "USER";
 	if (mu_spec_from_hints(spec).exclusive_topo)
 		return "TOPO";
+	const char *exclusive = mu_spec_hint(spec, "exclusive");
+
+	if (exclusive && strcasecmp(exclusive, "mcs") == 0)
+		return "MCS";
 	return spec->oversubscribe ? "YES" : "OK";
 }
 

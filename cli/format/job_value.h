@@ -90,6 +90,8 @@ void job_put_mail_types(const Mu__JobSpec *spec, bool json, struct mu_buf *out);
 
 /* Whether scontrol prints NumNodes as MIN-MAX. */
 bool job_shows_node_range(const Mu__JobRow *job);
+/* The count of its nodes or, while it is pending, the range or list of counts that it may have. */
+void job_put_node_range(const Mu__JobRow *job, struct mu_buf *out);
 /* The allocated TRES. Unless TRACKED (cli_tracked_tres) is NULL, only with the types of GRES in it. */
 void job_put_tracked_allocated(const Mu__JobRow *job, const char *tracked, struct mu_buf *out);
 

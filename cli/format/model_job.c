@@ -144,6 +144,7 @@ static void as_sharing(const struct member *m)
 		const char *shown, *shared, *exclusive;
 	} words[] = {{"NO", "none", "true"},
 		     {"USER", "user", "user"},
+		     {"MCS", "mcs", "mcs"},
 		     {"TOPO", "topo", "topo"},
 		     {"YES", "oversubscribe", "false"},
 		     {NULL, "", ""}};

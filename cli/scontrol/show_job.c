@@ -86,7 +86,7 @@ static void show_job(const struct scontrol *s, const Mu__JobRow *job, const char
 			put_label(&r, layout[field].label);
 			if (value.len)
 				mu_buf_add(&r.out, value.data, value.len);
-			else
+			else if (layout[field].unset)
 				mu_buf_str(&r.out, layout[field].unset);
 			applies |= FOLLOWS;
 		}

@@ -18,6 +18,9 @@ struct mu_job_env {
 /* Calls E->put for each variable of the job O. Values lie in O, E or ARENA. */
 void mu_job_variables(const Mu__AttemptOrder *o, const struct mu_job_env *e, struct mu_arena *arena);
 
+/* A new job drops these, so that the request of the job that submits it does not size its steps. Ends with NULL. */
+extern const char *const mu_job_size_variables[];
+
 /* For a job without a PATH of its own, this variable names a directory to put first in the one that it gets. */
 #define MU_COMMAND_DIR "MUSTER_COMMAND_DIR"
 

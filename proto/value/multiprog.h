@@ -36,6 +36,8 @@ int mu_multiprog_parse(const char *text, size_t len, struct mu_arena *arena, str
 		       struct mu_err *err);
 /* One more than the highest task that a line names; 0 if a line is for all others (*). */
 uint32_t mu_multiprog_tasks(const struct mu_multiprog *prog);
+/* MU_EINVAL if two lines name the same task, or one names a task that a step of TASKS lacks. */
+int mu_multiprog_check(const struct mu_multiprog *prog, uint32_t tasks, struct mu_err *err);
 /* The command line of TASK in ARENA: RET has *RET_COUNT words and a NULL behind them. MU_EINVAL when no line
  * names the task. */
 int mu_multiprog_words(const struct mu_multiprog *prog, uint32_t task, struct mu_arena *arena, char ***ret,

@@ -14,6 +14,9 @@ bool sch__features_match(const char *expr, const struct sch_node *n, uint32_t ch
 bool sch__features_group(const char *expr, uint32_t group, const struct sch_node *n, uint32_t *ret_count);
 bool sch__node_has_feature(const struct sch_node *n, const char *name, size_t len);
 
+/* Whether each feature in EXPR also occurs in OTHER, which may be NULL. */
+bool sch__features_are_named(const char *expr, const char *other);
+
 /* Whether EXPR names a feature that N has, but that is not active. */
 bool sch__features_name_inactive(const char *expr, const struct sch_node *n);
 
