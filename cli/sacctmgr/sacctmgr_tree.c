@@ -73,12 +73,16 @@ static bool is_affected(const struct mgr_assoc *a)
 	return a != NULL;
 }
 
-/* False also if PrivateData hides the list that A's is relative to. */
-static bool has_qos_list(const struct mgr_assoc *a)
+/* False if PrivateData hides the list that A's is relative to. The list of the root account may be empty. */
+static bool knows_qos_list(const struct mgr_assoc *a)
 {
-	while (a && (!a->row->n_qos || a->row->n_qos_delta))
-		a = a->parent;
-	return a != NULL;
+	for (; a; a = a->parent) {
+		bool is_root = !a->row->user && strcmp(a->row->account, "root") == 0;
+
+		if (is_root || (a->row->n_qos && !a->row->n_qos_delta))
+			return true;
+	}
+	return false;
 }
 
 int mgr_check_qos(struct mgr *m, struct mu_err *err)
@@ -91,7 +95,7 @@ int mgr_check_qos(struct mgr *m, struct mu_err *err)
 
 		if (row && !row->id && !row->user)
 			continue; /* A new account runs no jobs; its users are checked. */
-		if (!row || !row->default_qos || !has_qos_list(a) || mgr_contains(row->qos, row->n_qos, row->default_qos))
+		if (!row || !row->default_qos || !knows_qos_list(a) || mgr_contains(row->qos, row->n_qos, row->default_qos))
 			continue;
 		mu_buf_printf(&lines, "  DefQOS = %-10s C = %-10s A = %-20s", row->default_qos, a->cluster->name, row->account);
 		if (row->user)
