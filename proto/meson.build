@@ -21,7 +21,7 @@ proto_lib = static_library('mu_proto', schema_src, files(
     'value/gpu_drain.c', 'value/handover.c',
     'value/quota_use.c', 'value/why_factor.c', 'value/why_order.c', 'value/why_idle.c', 'value/why_obstacle.c', 'value/why_phrases.c', 'value/why_quota.c',
     'value/why_event.c', 'value/why_share.c', 'value/why_stall.c',
-    'config/conf.c', 'config/conf_cgroup.c', 'config/conf_effect.c', 'config/conf_fold.c', 'config/conf_gres.c', 'config/conf_key.c', 'config/conf_nearest.c', 'config/conf_node.c', 'config/conf_power.c',
+    'config/conf.c', 'config/conf_cgroup.c', 'config/conf_conditions.c', 'config/conf_effect.c', 'config/new_settings.c', 'config/conf_fold.c', 'config/conf_gres.c', 'config/conf_key.c', 'config/conf_nearest.c', 'config/conf_node.c', 'config/conf_power.c',
     'config/conf_print.c', 'config/conf_text.c', 'config/conf_topology.c', 'config/conf_value.c', 'config/conf_write.c',
     'config/conf_net.c', 'config/conf_shares.c', 'config/keep.c', 'config/rate_limit.c', 'config/partition_nodes.c', 'config/preempt.c',
     'config/adopt_options.c', 'config/billing.c', 'config/job_defaults.c', 'config/keys.c', 'config/extra_keys.c', 'config/program_timeout.c',

@@ -140,9 +140,11 @@ void doctor_check_config(struct doctor *d)
 			   "correct the file; scontrol reconfigure refuses it, and so does a new cluster");
 		return;
 	}
-	if (conf_files_check_protections(d->conf_path, &err)) {
-		report_fault(&d->report, CHECK_CONFIG, "%s", err.text);
-		report_fix(&d->report, "correct the file; a controller does not start with it");
+	const char *unsupported = conf_files_first_unsupported(d->conf_path, config, d->arena);
+
+	if (unsupported) {
+		report_fault(&d->report, CHECK_CONFIG, "%s", unsupported);
+		report_fix(&d->report, "correct the file; the setting has no effect, and no cluster accepts it anew");
 		return;
 	}
 	report_ok(&d->report, CHECK_CONFIG, "%s is valid: cluster %s%s", d->conf_path, config->cluster_name,

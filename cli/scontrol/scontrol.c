@@ -24,6 +24,7 @@
 #include "cli/scontrol/local_steps.h"
 #include "cli/scontrol/power.h"
 #include "log/client/conf_files.h"
+#include "proto/config/new_settings.h"
 #include "log/os/nss.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
@@ -142,6 +143,18 @@ static void warn_unusable_filter(struct cli *c, const Mu__Config *config)
 			   "that it has loaded, and refuses all jobs if it has none that loads under MusterLuaVersion", err.text);
 }
 
+/* The leader checks this too, but a plan does not ask it, and one of the previous release does not. */
+static int check_new_settings(struct cli *c, const Mu__ReconfigureAsk *ask, struct mu_err *err)
+{
+	const Mu__ConfigRow *active;
+
+	if (!ask->n_unsupported)
+		return 0;
+	if (muster_held_config(c, &active, err))
+		return err->code;
+	return mu_conf_check_new_settings(ask, active->config, err);
+}
+
 int scontrol_reconfigure(struct scontrol *s)
 {
 	Mu__Request request = MU__REQUEST__INIT;
@@ -150,6 +163,8 @@ int scontrol_reconfigure(struct scontrol *s)
 	Mu__Reply *reply;
 
 	if (scontrol_read_config(s->cli, &ask, &err))
+		return cli_failed(s->cli, &err);
+	if (check_new_settings(s->cli, &ask, &err))
 		return cli_failed(s->cli, &err);
 	warn_removed_nodes(s->cli, ask.config, cli_args_has(s->args, OPT_reconfigure_plan));
 	warn_restart(s->cli, ask.config);

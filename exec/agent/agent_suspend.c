@@ -14,8 +14,7 @@
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
-
-enum { GRACE_USEC = 2000000 }; /* slurm.conf(5), suspend_grace_time */
+#include "proto/config/keys.h"
 
 static void freeze(struct agent *a, struct agent_attempt *t, bool frozen)
 {
@@ -59,7 +58,7 @@ static void suspend(struct agent *a, struct agent_attempt *t)
 	struct warning warning = {.run = t};
 	exe_cgroup_each(&a->host, t->cgroup, warn_process, &warning);
 	if (warning.was_sent)
-		t->freeze_boot_usec = exe_boot_usec() + GRACE_USEC;
+		t->freeze_boot_usec = exe_boot_usec() + mu_conf_PreemptParameters_suspend_grace_time(a->live) * 1000000;
 	else
 		freeze(a, t, true);
 }

@@ -19,6 +19,7 @@
 #include "proto/base/text_file.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/line_keys.h"
 #include "proto/config/keys.h"
 #include "proto/config/sandbox.h"
 #include "proto/config/submit_plugins.h"
@@ -175,6 +176,8 @@ static size_t list_companions(const Mu__Config *config, struct companion ret[FIL
 	size_t count = 0;
 
 	ret[count++] = (struct companion){MU_SUBMIT_SCRIPT, FOR_CONTROLLERS};
+	if (mu_cli_lua_listed(mu_conf_CliFilterPlugins(config)))
+		ret[count++] = (struct companion){MU_CLI_SCRIPT, FOR_NODES};
 	ret[count++] = (struct companion){"oci.conf", FOR_NODES};
 	ret[count++] = (struct companion){JOB_CONTAINER_FILE, FOR_NODES};
 	for (size_t k = 0; k < sizeof program_keys / sizeof *program_keys; k++)
@@ -414,35 +417,41 @@ static int check_job_container(struct reading *r, const Mu__Config *config, stru
 	return job_container_check(text, NULL, err) ? mu_wrap(err, "%s", path) : 0;
 }
 
-struct protection_check {
-	struct reading reading; /* first, because the reader gets the same argument */
-	const char *first_finding;
+struct unsupported {
+	Mu__KeyList list;
+	struct mu_arena *arena;
 };
 
-static void on_finding(void *arg, enum mu_conf_finding kind, const char *text)
+static void add_unsupported(void *arg, enum mu_conf_finding kind, const char *text)
 {
-	struct protection_check *k = arg;
+	struct unsupported *u = arg;
 
-	if (kind == MU_CONF_UNSUPPORTED && !k->first_finding)
-		k->first_finding = mu_arena_strdup(k->reading.set.arena, text);
+	if (kind == MU_CONF_UNSUPPORTED)
+		mu_extra_replace(&u->list.key, &u->list.n_key, mu_arena_strdup(u->arena, text),
+				 mu_arena_strdup(u->arena, text), u->arena);
 }
 
-int conf_files_check_protections(const char *path, struct mu_err *err)
+/* As mu_conf_unsupported, with the files that only unread_files.h looks at. No active configuration has their settings. */
+static Mu__KeyList list_unsupported(const char *path, const Mu__Config *config, struct mu_arena *arena)
 {
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	struct protection_check k = {.reading = {.path = path, .set = new_set(&arena)}};
+	struct reading r = {.path = path, .set = new_set(arena)};
+	struct unsupported u = {MU__KEY_LIST__INIT, arena};
 	const char *text = NULL;
-	int rc = read_parsed_file(&k.reading, path, CONF_FILES_MAIN, &text, err);
-
-	if (rc)
-		return rc;
-	const Mu__Config *config = mu_conf_check(path, text, on_parser_read, on_finding, &k, &arena);
 
 	/* A sandbox runs no job, and has the settings of the cluster that it copies. */
-	if (!config || mu_conf_is_sandbox(config))
-		return 0;
-	unread_files_report(path, config, on_finding, &k);
-	return k.first_finding ? mu_fail(err, MU_EINVAL, "%s", k.first_finding) : 0;
+	if (mu_conf_is_sandbox(config) || read_parsed_file(&r, path, CONF_FILES_MAIN, &text, &(struct mu_err){0}))
+		return u.list;
+	u.list = mu_conf_unsupported(path, text, on_parser_read, &r, arena);
+	unread_files_report(path, config, add_unsupported, &u);
+	return u.list;
+}
+
+const char *conf_files_first_unsupported(const char *path, const Mu__Config *config, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+	Mu__KeyList list = list_unsupported(path, config, &scratch);
+
+	return list.n_key ? mu_arena_strdup(arena, list.key[0]->value) : NULL;
 }
 
 int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,
@@ -451,12 +460,14 @@ int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_ar
 	struct reading r = {.path = path, .note = note, .note_arg = arg, .set = new_set(arena)};
 	Mu__ReconfigureAsk request = MU__RECONFIGURE_ASK__INIT;
 	Mu__Config *config = NULL;
-	int rc = conf_files_check_protections(path, err);
+	int rc = parse(&r, &config, err);
 
-	if (!rc)
-		rc = parse(&r, &config, err);
 	if (rc)
 		return rc;
+	Mu__KeyList unsupported = list_unsupported(path, config, arena);
+
+	request.unsupported = unsupported.key;
+	request.n_unsupported = unsupported.n_key;
 	request.config = mu_conf_fold(config, arena);
 	request.source = mu_arena_strdup(arena, path);
 	request.has_changed_usec = true;

@@ -40,10 +40,11 @@ struct conf_files_difference {
 size_t conf_files_compare(const char *path, const Mu__ConfigRow *row, struct mu_arena *arena,
 			  struct conf_files_difference **ret);
 
-/* Fails if the files at PATH configure a protection that Muster lacks, and names the first. Their other errors pass. */
-int conf_files_check_protections(const char *path, struct mu_err *err);
+/* The message about the first setting that Muster cannot honor in the files at PATH, which make CONFIG; or NULL. */
+const char *conf_files_first_unsupported(const char *path, const Mu__Config *config, struct mu_arena *arena);
 
-/* Reads and checks all of it, and makes the request that applies it. With enable_configless the request carries the files too. */
+/* Reads and checks all of it, and makes the request that applies it. With enable_configless the request carries the files too.
+ * Its unsupported settings are left to mu_conf_check_new_settings. */
 int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,
 		    Mu__ReconfigureAsk *ret_request, struct mu_err *err);
 

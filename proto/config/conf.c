@@ -54,6 +54,9 @@ static int parse(struct conf *c, const char *text)
 		return rc;
 	c->file = c->main;
 	c->line = 0;
+	rc = conf__recover(c, conf__check_confinement(c));
+	if (rc)
+		return rc;
 	conf__report_effects(c);
 	conf__report_power(c);
 	if (c->idle.len && c->note)
@@ -138,4 +141,26 @@ Mu__Config *mu_conf_check(const char *file, const char *text, mu_conf_reader rea
 	if (run(&c, text, &config))
 		report(arg, MU_CONF_ERROR, err.text);
 	return config;
+}
+
+static void ignore_finding(void *arg, enum mu_conf_finding kind, const char *text)
+{
+}
+
+Mu__KeyList mu_conf_unsupported(const char *file, const char *text, mu_conf_reader reader, void *arg, struct mu_arena *arena)
+{
+	Mu__KeyList list = MU__KEY_LIST__INIT;
+	struct mu_err err = {0};
+	struct conf c = {.reader = reader,
+			 .report = ignore_finding,
+			 .unsupported = &list,
+			 .arg = arg,
+			 .arena = arena,
+			 .err = &err,
+			 .main = file,
+			 .file = file};
+	Mu__Config *config = NULL;
+
+	(void)run(&c, text, &config);
+	return list;
 }

@@ -1,6 +1,7 @@
 /* Settings that are accepted but have no effect, or another one than under Slurm. See conf_effect.h. */
 #include "proto/config/conf_effect.h"
 #include "proto/config/conf_cgroup.h"
+#include "proto/config/conf_conditions.h"
 #include "proto/config/conf_net.h"
 #include "proto/config/energy.h"
 #include "proto/config/extra_keys.h"
@@ -19,15 +20,24 @@ static const struct ignored_row {
 	const char *keys, *words;
 	enum mu_conf_finding kind;
 	const char *text; /* NULL if the setting only tunes Slurm */
+	bool (*has_effect)(const Mu__Config *config, const char *value); /* NULL: always */
 } ignored_rows[] = {
-#define MU_IGNORED_PROTECTS(keys, words, remedy) {keys, words, MU_CONF_UNSUPPORTED, remedy},
-#define MU_IGNORED_CHANGES(keys, words, effect) {keys, words, MU_CONF_DIFFERENCE, effect},
-#define MU_IGNORED_TUNES(keys, words) {keys, words, MU_CONF_IGNORED, NULL},
+#define MU_IGNORED_REFUSED(keys, words, remedy) {keys, words, MU_CONF_UNSUPPORTED, remedy, NULL},
+#define MU_IGNORED_REFUSED_IF(keys, words, function, condition, remedy) \
+	{keys, words, MU_CONF_UNSUPPORTED, remedy, conf__##function},
+#define MU_IGNORED_CHANGES(keys, words, effect) {keys, words, MU_CONF_DIFFERENCE, effect, NULL},
+#define MU_IGNORED_TUNES(keys, words) {keys, words, MU_CONF_IGNORED, NULL, NULL},
 #include "proto/config/ignored.def"
-#undef MU_IGNORED_PROTECTS
+#undef MU_IGNORED_REFUSED
+#undef MU_IGNORED_REFUSED_IF
 #undef MU_IGNORED_CHANGES
 #undef MU_IGNORED_TUNES
 };
+
+static bool matters(const struct conf *c, const struct ignored_row *row, const char *value)
+{
+	return row->text && (!row->has_effect || row->has_effect(c->config, value));
+}
 
 static const struct ignored_row *find_ignored(const char *key, const char *word)
 {
@@ -67,7 +77,7 @@ static void report_ignored_word(struct conf *c, const char *key, const char *wor
 
 	if (!row)
 		conf__note(c, setting, NOT_CLASSIFIED);
-	else if (row->text)
+	else if (matters(c, row, word))
 		conf__tell(c, row->kind, setting, row->text);
 	else
 		conf__ignored(c, setting);
@@ -77,7 +87,7 @@ bool conf__report_difference(struct conf *c, const char *key, const char *value)
 {
 	const struct ignored_row *row = find_ignored(key, value);
 
-	if (!row || !row->text || selects_nothing(value))
+	if (!row || !matters(c, row, value) || selects_nothing(value))
 		return false;
 	conf__tell(c, row->kind, mu_arena_printf(c->arena, "%s=%.80s", key, value), row->text);
 	return true;
@@ -122,6 +132,9 @@ static const char *word_problem(struct conf *c, enum mu_conf_word word, const ch
 	    mu_number_parse("", value, 1, INT32_MAX, &n, NULL))
 		return mu_arena_printf(
 		    c->arena, "with %.60s, users cannot create tokens; write a number of seconds", text);
+	if (word == MU_WORD_SchedulerParameters_max_script_size &&
+	    mu_conf_word_number(c->config, word) > row->fallback)
+		return mu_arena_printf(c->arena, "%.80s is read as the maximum, %lld", text, (long long)row->fallback);
 	if (mu_rate_limit_has_number(word)) /* mu_rate_limit_parse reports it. */
 		return NULL;
 	if (!mu_conf_word_given(c->config, word) && row->kind == CONF_STRICT_NUMBER)
@@ -148,6 +161,13 @@ static const char *word_problem(struct conf *c, enum mu_conf_word word, const ch
 	return NULL;
 }
 
+static bool is_own_plugin(enum mu_conf_key key, const char *name)
+{
+	if (key == MU_KEY_CliFilterPlugins)
+		return mu_cli_plugin_named(name) != MU_CLI_OTHER;
+	return key == MU_KEY_JobSubmitPlugins && mu_submit_plugins_active(name);
+}
+
 static void report_words(struct conf *c, enum mu_conf_key key)
 {
 	char *rest = mu_arena_strdup(c->arena, mu_conf_text(c->config, key));
@@ -156,8 +176,7 @@ static void report_words(struct conf *c, enum mu_conf_key key)
 		int word = mu_conf_find_word(key, text + strspn(text, " "));
 		const char *problem = word < 0 ? NULL : word_problem(c, word, text);
 
-		if (selects_nothing(text) ||
-		    (key == MU_KEY_JobSubmitPlugins && mu_submit_plugins_active(text)))
+		if (selects_nothing(text) || is_own_plugin(key, text))
 			continue;
 		if (problem)
 			conf__note(c, mu_conf_keys[key].name, problem);
@@ -233,18 +252,31 @@ static void report_stored_text(struct conf *c)
 		report_ignored_word(c, "AccountingStoreFlags", "no_stdio");
 }
 
-/* With this deleted option, the previous release confined cores and memory whatever TaskPlugin said. */
-static void report_lost_confinement(struct conf *c)
+int conf__check_confinement(struct conf *c)
 {
 	static const enum mu_conf_key keys[] = {MU_KEY_ConstrainCores, MU_KEY_ConstrainRAMSpace};
 
 	if (!conf__list_has(mu_conf_SlurmdParameters(c->config), "compat_confinement"))
-		return;
+		return 0;
 	for (size_t i = 0; i < ROWS(keys); i++)
 		if (mu_conf_flag(c->config, keys[i]) && !mu_cgroup_conf_is_on(c->config, keys[i]))
-			conf__tell(c, MU_CONF_UNSUPPORTED, "SlurmdParameters=compat_confinement",
-				   "this option no longer confines jobs; add task/cgroup to TaskPlugin, and "
-				   "write ConstrainCores=yes and ConstrainRAMSpace=yes in cgroup.conf");
+			return conf__fail(c, MU_EINVAL,
+					  "SlurmdParameters=compat_confinement no longer confines jobs; add task/cgroup to "
+					  "TaskPlugin, and write ConstrainCores=yes and ConstrainRAMSpace=yes in cgroup.conf");
+	return 0;
+}
+
+/* Without oversubscription, GANG only resumes suspended jobs. */
+static void report_time_slicing(struct conf *c)
+{
+	for (size_t i = 0; c->has_gang && i < c->config->n_partition; i++) {
+		const char *count = strchr(c->config->partition[i]->oversubscribe, ':');
+
+		if (count && strcmp(count, ":1") != 0)
+			conf__tell(c, MU_CONF_UNSUPPORTED, "PreemptMode=GANG",
+				   "there is no time slicing, so jobs that share CPUs would run at the same time; remove "
+				   "GANG to accept that, or write OverSubscribe=FORCE:1 in the partitions");
+	}
 }
 
 void conf__report_effects(struct conf *c)
@@ -254,9 +286,10 @@ void conf__report_effects(struct conf *c)
 	for (int i = 0; i < MU_CONF_WORDS; i++)
 		if (i == 0 || mu_conf_words[i].key != mu_conf_words[i - 1].key)
 			report_words(c, mu_conf_words[i].key);
+	report_words(c, MU_KEY_CliFilterPlugins);
 	report_words(c, MU_KEY_JobSubmitPlugins);
 	report_jobcomp(c);
-	report_lost_confinement(c);
+	report_time_slicing(c);
 	report_single_threads(c);
 	report_stored_text(c);
 	if (!mu_conf_gathers_energy(config))
@@ -278,12 +311,6 @@ void conf__report_effects(struct conf *c)
 	if (config->prolog_slurmctld || config->epilog_slurmctld)
 		conf__differs(c, config->prolog_slurmctld ? "PrologSlurmctld" : "EpilogSlurmctld",
 			      "PrologSlurmctld and EpilogSlurmctld run on compute nodes; install them there");
-	for (size_t i = 0; i < config->n_partition && mu_list_has(mu_conf_PreemptMode(config), "GANG"); i++) {
-		const char *count = strchr(config->partition[i]->oversubscribe, ':');
-
-		if (count && strcmp(count, ":1") != 0)
-			conf__differs(c, "PreemptMode=GANG", CONF__NO_TIME_SLICES);
-	}
 }
 
 struct gpu_nodes {

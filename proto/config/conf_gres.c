@@ -220,7 +220,8 @@ static int take_flags(struct conf *c, const char *value, struct record *r)
 		if (i == rows)
 			return conf__fail(c, MU_EINVAL, "unknown value %.*s in Flags", (int)n, p);
 		if (!strcmp(row[i].word, "explicit"))
-			conf__differs(c, "Flags=explicit", "a job with --exclusive gets this resource without asking");
+			conf__tell(c, MU_CONF_UNSUPPORTED, "Flags=explicit",
+				   "a job with --exclusive would get this resource without asking; remove this flag to accept that");
 		int all = !strcmp(row[i].word, "all_sharing");
 		if (strstr(row[i].word, "_sharing") && r->all_sharing == !all)
 			return conf__fail(c, MU_EINVAL, "Flags has both one_sharing and all_sharing; keep one");

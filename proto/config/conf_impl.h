@@ -29,8 +29,6 @@ enum {
 	CONF__MAX_FILES_GRES = 256, /* devices in one File= */
 };
 
-#define CONF__NO_TIME_SLICES "there is no time slicing: jobs that share CPUs run at the same time"
-
 struct conf__pair {
 	const char *key, *value;
 };
@@ -71,6 +69,8 @@ struct conf {
 	mu_conf_report report; /* set when checking: errors do not end the parse */
 	bool is_argument; /* the main text comes from a command line */
 	bool is_local; /* see mu_conf_parse_local */
+	bool has_gang; /* a PreemptMode has that word */
+	Mu__KeyList *unsupported; /* set by mu_conf_unsupported */
 	int errors;
 	void *arg;
 	struct mu_arena *arena;

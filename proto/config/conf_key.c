@@ -515,7 +515,8 @@ int conf__take_keys(struct conf *c, struct conf__line *line)
 	else if (conf__is_topology(first))
 		return conf__take_topology(c, line);
 	else if (!strcasecmp(first, "PowerAction"))
-		conf__differs(c, "PowerAction", "has no effect; give SuspendProgram, ResumeProgram and RebootProgram as paths");
+		conf__tell(c, MU_CONF_UNSUPPORTED, "PowerAction",
+			   "Muster has no named actions; give SuspendProgram, ResumeProgram and RebootProgram as paths, and remove this line");
 	else if (!strcasecmp(first, "FrontendName"))
 		conf__note(c, "FrontendName", "front-end nodes are not supported; the line is ignored");
 	else

@@ -546,8 +546,13 @@ static void keep_set(struct conf *c, struct conf__line *line)
 	set->name = (char *)line->pair[0].value;
 	set->nodes = (char *)line_value(line, "Nodes");
 	set->feature = (char *)line_value(line, "Feature");
-	if (!config->node_set)
-		config->node_set = mu_arena_alloc(c->arena, c->sets.count * sizeof(*config->node_set));
+	size_t count = config->n_node_set;
+	if (!(count & (count - 1))) { /* The list doubles. */
+		Mu__NodeSetConf **more = mu_arena_alloc(c->arena, (2 * count + 1) * sizeof(*more));
+		for (size_t i = 0; i < count; i++)
+			more[i] = config->node_set[i];
+		config->node_set = more;
+	}
 	config->node_set[config->n_node_set++] = set;
 	mu_map_put_str(&c->set_at, set->name, line);
 }
@@ -568,6 +573,20 @@ static int set_line(struct conf *c, struct conf__line *line)
 	else
 		keep_set(c, line);
 	return 0;
+}
+
+/* NULL if there is no such set. The first use of feature{NAME} declares a set of that name. */
+static const struct conf__line *find_set(struct conf *c, const char *name)
+{
+	size_t prefix_len = strlen("feature{"), len = strlen(name);
+	bool is_function = strncmp(name, "feature{", prefix_len) == 0 && len > prefix_len + 1 && name[len - 1] == '}';
+	if (is_function && !mu_map_get_str(&c->set_at, name)) {
+		struct conf__pair pairs[] = {{"NodeSet", name},
+					     {"Feature", mu_arena_printf(c->arena, "%.*s", (int)(len - prefix_len - 1), name + prefix_len)}};
+		struct conf__line line = {.pair = mu_arena_dup(c->arena, pairs, sizeof pairs), .count = 2};
+		keep_set(c, mu_arena_dup(c->arena, &line, sizeof line));
+	}
+	return mu_map_get_str(&c->set_at, name);
 }
 
 /* Marks in CHOSEN (by the node's place in the configuration) what NAME stands for. */
@@ -595,7 +614,7 @@ static int mark_names(struct conf *c, const char *who, const char *list, int dep
 	int rc = conf__expand(c, who, list, CONF__MAX_NODES, &names, &count);
 	for (size_t i = 0; i < count && !rc; i++) {
 		int at = conf__node_index(c, names[i]);
-		const struct conf__line *set = depth ? NULL : mu_map_get_str(&c->set_at, names[i]);
+		const struct conf__line *set = depth ? NULL : find_set(c, names[i]);
 		if (at >= 0)
 			mu_bits_set(chosen, (uint32_t)at);
 		else if (set)

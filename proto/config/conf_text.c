@@ -6,6 +6,7 @@
 
 #include "proto/base/text_file.h"
 #include "proto/config/conf_impl.h"
+#include "proto/config/line_keys.h"
 #include "proto/schema/pb.h"
 #include "proto/value/units.h"
 
@@ -38,6 +39,8 @@ void conf__tell(struct conf *c, enum mu_conf_finding kind, const char *key, cons
 		text = mu_arena_printf(c->arena, "%s line %d: %s", c->file, c->line, text);
 	else if (c->file)
 		text = mu_arena_printf(c->arena, "%s: %s", c->file, text);
+	if (c->unsupported && kind == MU_CONF_UNSUPPORTED)
+		mu_extra_replace(&c->unsupported->key, &c->unsupported->n_key, key, text, c->arena);
 	if (c->report)
 		c->report(c->arg, kind, text);
 	else
@@ -104,10 +107,13 @@ int conf__preempt_mode(struct conf *c, const char *value, const char **ret)
 	const char *kept = "";
 	bool suspends = conf__list_has(value, "SUSPEND") || conf__list_has(value, "ON");
 	for (const char *word; (word = strsep(&rest, ","));) {
+		c->has_gang = c->has_gang || !strcasecmp(word, "GANG");
 		if (!strcasecmp(word, "GANG") && !suspends)
-			conf__differs(c, "PreemptMode=GANG", CONF__NO_TIME_SLICES);
+			conf__ignored(c, "PreemptMode=GANG");
 		else if (!strcasecmp(word, "PRIORITY"))
-			conf__differs(c, "PreemptMode=PRIORITY", "a job can also preempt one of higher priority");
+			conf__tell(c, MU_CONF_UNSUPPORTED, "PreemptMode=PRIORITY",
+				   "a job could also preempt one of higher priority; remove this word, and see "
+				   "min_exempt_priority in PreemptParameters");
 		else if (*word && strcasecmp(word, "CLUSTER") != 0)
 			kept = mu_arena_printf(c->arena, "%s%s%s", kept, *kept ? "," : "",
 					       strcasecmp(word, "ON") ? word : "SUSPEND");

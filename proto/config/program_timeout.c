@@ -12,6 +12,14 @@ static int64_t as_limit(int64_t sec)
 	return sec > 0 && sec < NO_LIMIT_SEC ? sec : -1;
 }
 
+int64_t mu_health_check_timeout_sec(const Mu__Config *config)
+{
+	const char *text = mu_conf_extra(config, MU_KEY_HealthCheckTimeout);
+	int64_t sec = text ? strtoll(text, NULL, 10) : 0;
+
+	return sec > 0 && sec < NO_LIMIT_SEC ? sec : mu_conf_number(NULL, MU_KEY_HealthCheckTimeout);
+}
+
 int64_t mu_program_timeout_sec(const Mu__Config *config)
 {
 	return as_limit(mu_conf_PrologEpilogTimeout(config));

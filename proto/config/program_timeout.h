@@ -9,8 +9,6 @@
 #include "proto/config/keys.h"
 #include "proto/schema/conf.pb-c.h"
 
-enum { MU_HEALTH_CHECK_TIMEOUT_SEC = 60 };
-
 int64_t mu_health_check_timeout_sec(const Mu__Config *config);
 
 /* -1 if there is no limit. */

@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/config/keys.h"
+
 #define PREFIX "job_submit/"
 
 bool mu_submit_plugin_next(const char **list, enum mu_submit_plugin *ret)
@@ -38,4 +40,18 @@ bool mu_submit_plugins_active(const char *list)
 		if (next != MU_SUBMIT_OTHER)
 			return true;
 	return false;
+}
+
+bool mu_cli_lua_listed(const char *list)
+{
+	return mu_list_has(list, "lua") || mu_list_has(list, "cli_filter/lua");
+}
+
+enum mu_cli_plugin mu_cli_plugin_named(const char *name)
+{
+	if (mu_cli_lua_listed(name))
+		return MU_CLI_LUA;
+	if (mu_list_has("user_defaults,cli_filter/user_defaults", name))
+		return MU_CLI_USER_DEFAULTS;
+	return MU_CLI_OTHER;
 }

@@ -1,4 +1,4 @@
-/* proto/config/submit_plugins.h: the list in JobSubmitPlugins. Pure. */
+/* proto/config/submit_plugins.h: the lists in JobSubmitPlugins and CliFilterPlugins. Pure. */
 #ifndef PROTO_CONFIG_SUBMIT_PLUGINS_H
 #define PROTO_CONFIG_SUBMIT_PLUGINS_H
 
@@ -18,5 +18,13 @@ bool mu_submit_plugin_next(const char **list, enum mu_submit_plugin *ret);
 bool mu_submit_plugin_listed(const char *list, enum mu_submit_plugin plugin);
 /* Whether LIST names any plugin that Muster has. */
 bool mu_submit_plugins_active(const char *list);
+
+enum mu_cli_plugin { MU_CLI_LUA, MU_CLI_USER_DEFAULTS, MU_CLI_OTHER };
+
+#define MU_CLI_SCRIPT "cli_filter.lua"
+
+/* NAME is one item of CliFilterPlugins, such as "lua" or "cli_filter/lua". */
+enum mu_cli_plugin mu_cli_plugin_named(const char *name);
+bool mu_cli_lua_listed(const char *list);
 
 #endif

@@ -170,7 +170,7 @@ static struct timeout phase_timeout(const Mu__Config *config, uint32_t phase)
 		    (int64_t)(mu_conf_KillWait(config) + mu_conf_UnkillableStepTimeout(config)),
 		    .key = "KillWait and UnkillableStepTimeout"};
 	case MU__RUN_PHASE__RUN_CHECKING:
-		return (struct timeout){.sec = MU_HEALTH_CHECK_TIMEOUT_SEC};
+		return (struct timeout){.sec = mu_health_check_timeout_sec(config)};
 	default:
 		return (struct timeout){0};
 	}
@@ -195,7 +195,7 @@ static struct timeout timeout_of(const Mu__ClusterRow *cluster, const Mu__Config
 					cluster->timeouts_from_usec ? cluster->timeouts_from_usec
 								    : cluster->leader_since_usec};
 	case STALL(FIRST_HEALTH_CHECK):
-		return (struct timeout){.sec = MU_HEALTH_CHECK_TIMEOUT_SEC};
+		return (struct timeout){.sec = mu_health_check_timeout_sec(config)};
 	default:
 		return phase_timeout(config, group->phase);
 	}

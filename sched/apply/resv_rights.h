@@ -4,7 +4,7 @@
 
 #include "sched/record/state.h"
 
-/* Is C a deletion that the flag USER_DELETE allows to A? */
+/* Is C a deletion that the flag USER_DELETE or user_resv_delete allows to A? */
 bool sch__resv_user_deletes(const struct sch_state *st, const Mu__Author *a, const Mu__ReservationChanged *c);
 
 #endif

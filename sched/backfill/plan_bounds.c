@@ -11,13 +11,21 @@
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
+/* Whose plans bf_max_job_user, bf_max_job_user_part and bf_max_job_assoc count. */
+enum { BY_USER, BY_USER_AND_PARTITION, BY_ASSOCIATION, OWNER_KINDS };
+
+struct owner {
+	uint32_t kind, id, queue;
+};
+
 struct sch_plan_bounds {
 	struct mu_bits
 	    planned_for; /* the nodes that the first PLANNED_FOR_COUNT planned jobs ahead could use */
 	size_t planned_for_count;
 	const struct sch_job *last_kept;   /* whose plan was last kept or made */
 	struct mu_bits array_nodes;	   /* for which more tasks of an array wait than may have a plan */
-	struct mu_map user_plans;	   /* uint32_t by UID; only with bf_max_job_user */
+	uint32_t most_plans[OWNER_KINDS];  /* of one owner; 0: any number */
+	struct mu_map owner_plans;	   /* uint32_t by struct owner, of the kinds that have a limit */
 	const struct sch_job *last_passer; /* see sch__was_clearly_passed */
 };
 
@@ -68,11 +76,46 @@ static uint32_t beyond_first(uint32_t plans)
 	return plans ? plans - 1 : 0;
 }
 
-static uint32_t plans_of_user(const struct sch_cycle *c, uint32_t uid)
+static struct owner owner_of(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+			     uint32_t kind)
 {
-	const uint32_t *count = mu_map_get_u64(&c->bounds->user_plans, uid);
+	if (kind == BY_USER_AND_PARTITION)
+		return (struct owner){kind, job->who->uid, (uint32_t)(q - c->queue)};
+	if (kind == BY_ASSOCIATION && job->assoc)
+		return (struct owner){kind, job->assoc, 1};
+	return (struct owner){kind, job->who->uid, 0};
+}
 
-	return count ? *count : 0;
+static void count_owner_plans(struct sch_cycle *c, struct owner owner, int plans)
+{
+	uint32_t *count = mu_map_get(&c->bounds->owner_plans, &owner, sizeof owner);
+
+	if (!count) {
+		count = mu_arena_alloc(c->arena, sizeof(*count));
+		mu_map_put(&c->bounds->owner_plans, &owner, sizeof owner, count);
+	}
+	*count += (uint32_t)plans;
+}
+
+static bool owner_has_most_plans(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	for (uint32_t kind = 0; kind < OWNER_KINDS; kind++) {
+		if (!c->bounds->most_plans[kind])
+			continue;
+		struct owner owner = owner_of(c, q, job, kind);
+		const uint32_t *count = mu_map_get(&c->bounds->owner_plans, &owner, sizeof owner);
+
+		if (count && *count >= c->bounds->most_plans[kind])
+			return true;
+	}
+	return false;
+}
+
+static bool limits_owners(const struct sch_cycle *c)
+{
+	const uint32_t *most = c->bounds->most_plans;
+
+	return most[BY_USER] || most[BY_USER_AND_PARTITION] || most[BY_ASSOCIATION];
 }
 
 void sch__count_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job, int plans)
@@ -82,15 +125,9 @@ void sch__count_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch
 	q->plans += (uint32_t)plans;
 	q->pool->extra += beyond_first(q->plans);
 	q->pool->plans += (uint32_t)plans;
-	if (!c->st->config.bf_max_user)
-		return;
-	uint32_t *count = mu_map_get_u64(&c->bounds->user_plans, job->who->uid);
-
-	if (!count) {
-		count = mu_arena_alloc(c->arena, sizeof(*count));
-		mu_map_put_u64(&c->bounds->user_plans, job->who->uid, count);
-	}
-	*count += (uint32_t)plans;
+	for (uint32_t kind = 0; kind < OWNER_KINDS; kind++)
+		if (c->bounds->most_plans[kind])
+			count_owner_plans(c, owner_of(c, q, job, kind), plans);
 }
 
 void sch__count_plans_ahead(struct sch_queue *q, const struct sch_job *job, int plans)
@@ -117,6 +154,9 @@ void sch__plan_bounds_open(struct sch_cycle *c)
 	uint64_t id = 0;
 
 	c->bounds = mu_arena_alloc(c->arena, sizeof(*c->bounds));
+	c->bounds->most_plans[BY_USER] = c->st->config.bf_max_user;
+	c->bounds->most_plans[BY_USER_AND_PARTITION] = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_user_part(sch__conf(c->st));
+	c->bounds->most_plans[BY_ASSOCIATION] = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_assoc(sch__conf(c->st));
 	open_pools(c);
 	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {
@@ -140,7 +180,7 @@ void sch__plan_bounds_done(struct sch_cycle *c)
 		return;
 	mu_bits_free(&c->bounds->planned_for);
 	mu_bits_free(&c->bounds->array_nodes);
-	mu_map_clear(&c->bounds->user_plans);
+	mu_map_clear(&c->bounds->owner_plans);
 }
 
 void sch__plan_bounds_catch_up(struct sch_cycle *c)
@@ -356,8 +396,8 @@ static bool may_push_out(const struct sch_cycle *c, const struct sch_queue *q, c
 static bool bounds_allow_another(const struct sch_cycle *c, const struct sch_queue *q,
 				 const struct sch_job *job, const struct mu_bits *nodes)
 {
-	/* With bf_max_job_user the site wants plans to reach past one user's many jobs. */
-	bool too_deep = q->plans_ahead && q->waiting >= sch__plan_depth(c->st) && !c->st->config.bf_max_user;
+	/* With a limit for each owner, the site wants plans to reach past one user's many jobs. */
+	bool too_deep = q->plans_ahead && q->waiting >= sch__plan_depth(c->st) && !limits_owners(c);
 
 	if (too_deep || !is_below_limit(c, q->plans_ahead, q->pool->extra_ahead))
 		return false;
@@ -375,7 +415,7 @@ bool sch__may_add_plan(struct sch_cycle *c, struct sch_queue *q, const struct sc
 		return false;
 	if (config->bf_max_part && q->plans >= config->bf_max_part && !c->st->accounts.policy.responsive)
 		return false;
-	if (config->bf_max_user && plans_of_user(c, job->who->uid) >= config->bf_max_user)
+	if (owner_has_most_plans(c, q, job))
 		return false;
 	return !sch__is_too_young_to_plan(c, job) && may_reserve(c->st, q, job);
 }

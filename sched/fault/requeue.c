@@ -1,6 +1,7 @@
 /* sched/fault/requeue.c: see requeue.h. */
 #include "sched/fault/requeue.h"
 
+#include "proto/base/min_max.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fields.h"
 #include "proto/value/run_cause.h"
@@ -184,14 +185,20 @@ static void plan_after_interruption(struct sch_ev *ev, struct sch_job *j, const 
 	}
 }
 
+static int64_t longest_delay_sec(const struct sch_state *st)
+{
+	const Mu__Config *config = sch__conf(st);
+
+	if (sch__since(st, SCH_LEVEL_REQUEUE_DELAY) && mu_conf_word_given(config, MU_WORD_SchedulerParameters_requeue_delay))
+		return mu_conf_SchedulerParameters_requeue_delay(config);
+	return MU_MIN(mu_conf_AuthInfo_cred_expire(config), mu_conf_AuthInfo_cred_expire(NULL));
+}
+
 struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 {
 	if (!sch__since(ev->st, SCH_LEVEL_BLAME))
 		return sch__v3_requeue_plan(ev, j);
-	int64_t delay_sec = mu_conf_AuthInfo_cred_expire(sch__conf(ev->st));
-	int64_t longest_sec = mu_conf_AuthInfo_cred_expire(NULL);
-	struct sch_requeue_plan plan = {.delay_usec =
-					    (delay_sec < longest_sec ? delay_sec : longest_sec) * SCH_USEC};
+	struct sch_requeue_plan plan = {.delay_usec = longest_delay_sec(ev->st) * SCH_USEC};
 
 	if (!j->run)
 		return plan;

@@ -140,9 +140,16 @@ static uint32_t end_reason(const struct sch_job *j)
 	}
 }
 
+static bool outlasts_failed_boot(const struct sch_state *st, const struct sch_job *j)
+{
+	if (!(j->errands & SCH_ERRAND(BOOT)) || !sch__since(st, SCH_LEVEL_RESUME_FAILURE))
+		return false;
+	return mu_conf_SchedulerParameters_requeue_on_resume_failure(sch__conf(st)) && sch__job_is_batch(st, j);
+}
+
 void sch__job_ending(struct sch_ev *ev, struct sch_job *j, enum sch_end_cause cause)
 {
-	if (cause == SCH_END_NODE_LOST && sch__errand_awaits_receipt(ev->st, j))
+	if (cause == SCH_END_NODE_LOST && (sch__errand_awaits_receipt(ev->st, j) || outlasts_failed_boot(ev->st, j)))
 		cause = SCH_END_NOT_RECEIVED;
 	sch__job_ending_as(ev, j, sch__end_decide(ev->st, j, sch__prevailing_cause(ev->st, j, cause)));
 }

@@ -2,6 +2,7 @@
  * whole number by itself, so that what sprio shows adds up. Numbers are computed when a job comes, and anew
  * for all that wait once in PriorityCalcPeriod, a bounded number per Tick: age and usage move slowly, and a
  * queue whose order changed with every position would have to be sorted for every pass. */
+#include "proto/config/keys.h"
 #include "sched/policy/factor.h"
 #include "sched/policy/limit.h"
 #include "sched/state/account.h"
@@ -140,6 +141,8 @@ static void renew(struct sch_state *st, struct sch_job *j)
 	struct sch_factors f;
 	sch__factors(st, j, sch__first_part(st, j), spec, &f);
 	if (f.priority == j->priority)
+		return;
+	if (f.priority < j->priority && sch__since(st, SCH_LEVEL_INCR_ONLY) && mu_conf_PriorityFlags_INCR_ONLY(sch__conf(st)))
 		return;
 	sch__queue_out(st, j);
 	j->priority = f.priority;

@@ -1,6 +1,7 @@
 """File servers and GPU drivers that hang: nodes keep their heartbeats and their jobs, and the hang is named."""
 import contextlib
 import os
+import re
 import signal
 import time
 
@@ -235,6 +236,14 @@ def test_first_health_check_drains(t):
               ("PENDING", False, "no_mounts\n"), "a node that was " + was)
         c.run("scontrol", "update", "nodename=n1", "state=resume").ok()
         equal((settle(c, job), c.read(was)), (("COMPLETED", "0:0"), "ran\n"), "the job after the repair")
+
+
+@test(sizes="ci full", prolog=False)
+def test_health_check_timeout(t):
+    local.write(t.dir + "/check", "#!/bin/sh\nexec sleep 600\n")
+    os.chmod(t.dir + "/check", 0o755)
+    c = t.cluster(controllers=1, nodes=1, settings={"HealthCheckProgram": t.dir + "/check", "HealthCheckTimeout": "1"})
+    wait_until("the end of the check", 30, lambda: re.search(r"HealthCheckProgram.*\b1 s", text_of(c.dir + "/log/n1.log")))
 
 
 @test(sizes="ci full", prolog=False)

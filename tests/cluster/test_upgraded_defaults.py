@@ -58,7 +58,7 @@ def test_upgraded_cluster_gets_defaults(t):
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_refusal_beside_old_controller(t):
-    """The new program names the setting while the old one serves. The corrected file is enough for the upgrade."""
+    """The new program names the setting while the old one serves. The upgrade works with it, and brings no other."""
     c, new = upgrades.start_previous(t, gpus=0, settings=SETTINGS)
     conf = pathlib.Path(c.dir, "muster.conf")
     base, old = conf.read_text(), local.child_of(c.c, "c1")
@@ -67,14 +67,19 @@ def test_refusal_beside_old_controller(t):
         c.run("musterd", "-t").ok()
         c.run("scontrol", "reconfigure").ok()
         c.run(local.find_program(new, "musterd"), "-t").refused(name)
-    conf.write_text(base + "MCSPlugin=mcs/group\n")
+    kept = base + "MCSPlugin=mcs/group\nPriorityFlags=NO_FAIR_TREE\nPriorityType=priority/multifactor\nPriorityWeightFairshare=10\n"
+    conf.write_text(kept)
     c.run("scontrol", "reconfigure").ok()
     c.run("srun", "true", user=USER).ok()
     equal(local.child_of(c.c, "c1"), old, "the controller's process")
 
-    conf.write_text(base)
     upgrades.install(c, new)
     wait_upgraded(c)
+    conf.write_text(kept + "MaxArraySize=7\n")
+    c.run("scontrol", "reconfigure").ok()
+    conf.write_text(kept + "BurstBufferType=burst_buffer/lua\n")
+    c.run("scontrol", "reconfigure").refused("BurstBufferType")
+    conf.write_text(base)
     c.run("scontrol", "reconfigure").ok()
     wait_until("the corrected configuration", 30, lambda: "mcs/group" not in c.run("scontrol", "show", "config").ok().out)
     c.run("srun", "true", user=USER).ok()

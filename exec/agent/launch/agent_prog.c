@@ -28,7 +28,7 @@ static const struct {
 	uint32_t fixed_limit_sec; /* 0: the configuration decides */
 } kind_row[] = {[AGENT_PROLOG] = {"Prolog", "prolog_slurmd", MU_KEY_Prolog},
 		[AGENT_EPILOG] = {"Epilog", "epilog_slurmd", MU_KEY_Epilog},
-		[AGENT_HEALTH] = {"HealthCheckProgram", "health_check", .fixed_limit_sec = MU_HEALTH_CHECK_TIMEOUT_SEC},
+		[AGENT_HEALTH] = {"HealthCheckProgram", "health_check"},
 		[AGENT_UNKILLABLE] = {"UnkillableStepProgram", "unkillable_step"},
 		[AGENT_MAIL] = {"MailProg", "mail"},
 		[AGENT_REMOVE] = {"directory cleanup", "remove"},
@@ -119,6 +119,8 @@ static uint32_t limit_sec(const struct agent *a, enum agent_prog_kind kind)
 		sec = mu_prolog_timeout_sec(a->live);
 	else if (kind == AGENT_EPILOG || kind == AGENT_EPILOG_CTLD)
 		sec = mu_epilog_timeout_sec(a->live);
+	else if (kind == AGENT_HEALTH)
+		sec = mu_health_check_timeout_sec(a->live);
 	else if (kind == AGENT_MAIL || kind == AGENT_UNKILLABLE)
 		sec = mu_program_timeout_sec(a->live);
 	return (uint32_t)MAX(sec, 0);
@@ -126,7 +128,7 @@ static uint32_t limit_sec(const struct agent *a, enum agent_prog_kind kind)
 
 static const char *limit_name(const struct agent *a, struct agent_prog *p)
 {
-	if (kind_row[p->kind].fixed_limit_sec)
+	if (kind_row[p->kind].fixed_limit_sec || p->kind == AGENT_HEALTH)
 		return mu_arena_printf(&p->arena, "%u s", p->program.status.limit_sec);
 	if (p->kind == AGENT_PROLOG || p->kind == AGENT_PROLOG_CTLD)
 		return mu_prolog_timeout_key(a->live);

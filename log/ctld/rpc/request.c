@@ -48,6 +48,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/conf_fields.h"
 #include "proto/config/conf_fold.h"
+#include "proto/config/new_settings.h"
 #include "proto/config/keys.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
@@ -380,6 +381,31 @@ static void default_wait_all_nodes(const struct sch_state *st, Mu__SubmitAsk *as
 	}
 }
 
+static size_t script_bytes(const Mu__SubmitAsk *ask)
+{
+	ProtobufCBinaryData hash = ask->spec->script_hash;
+
+	for (size_t i = 0; hash.len && i < ask->n_blob; i++)
+		if (ask->blob[i]->hash.len == hash.len && memcmp(ask->blob[i]->hash.data, hash.data, hash.len) == 0)
+			return ask->blob[i]->data.len;
+	return 0;
+}
+
+static int check_sizes(const Mu__Config *config, const Mu__SubmitAsk *ask, struct mu_err *err)
+{
+	size_t most_script = (size_t)mu_conf_SchedulerParameters_max_script_size(config);
+	size_t most_line = (size_t)mu_conf_SchedulerParameters_max_submit_line_size(config);
+	size_t line_bytes = ask->spec->submit_line ? strlen(ask->spec->submit_line) : 0;
+
+	if (script_bytes(ask) > most_script)
+		return mu_fail(err, MU_EPATH, "The script has %zu bytes, but max_script_size is %zu",
+			       script_bytes(ask), most_script);
+	if (line_bytes > most_line)
+		return mu_fail(err, MU_EPATH, "The command line has %zu bytes, but max_submit_line_size is %zu",
+			       line_bytes, most_line);
+	return 0;
+}
+
 static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 {
 	Mu__SubmitAsk *ask = req->request->submit;
@@ -420,6 +446,8 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		code = ctl_resolve(c, req, &submitted, &err);
 	if (code == CTL_LATER)
 		return;
+	if (!code)
+		code = check_sizes(sch_config(c->st), ask, &err);
 	if (!code)
 		code = sch_admit(c->st, event, &err);
 	if (code) {
@@ -680,6 +708,8 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 	code = sch_admit(c->st, event, &err);
 	if (!code)
 		code = same_cluster(c, set.config, &err);
+	if (!code)
+		code = mu_conf_check_new_settings(ask, sch_config(c->st), &err);
 	if (!code)
 		code = ctl_tokens_check_config(set.config, &err);
 	if (!code)

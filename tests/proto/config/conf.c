@@ -244,7 +244,7 @@ Test(conf, syntax_and_companions)
 		  "%s", w.notes);
 	cr_assert(strstr(w.notes, "bf_window needs a number"), "%s", w.notes);
 	cr_assert(!strstr(w.notes, "bf_max_job_array_resv"), "%s", w.notes);
-	cr_assert(strstr(w.notes, "SchedulerTimeSlice=60 sec: there is no time slicing"), "%s",
+	cr_assert(strstr(w.notes, "without effect: SchedulerTimeSlice"), "%s",
 		  w.notes);
 	/* Lines of included files come where they are included. */
 	const Mu__PartitionConf *p3 = c->partition[0], *p1 = c->partition[1], *p2 = c->partition[2];

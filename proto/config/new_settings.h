@@ -1,0 +1,11 @@
+/* proto/config/new_settings.h: a setting that Muster cannot honor may stay in a cluster, but not come into one. Pure. */
+#ifndef PROTO_CONFIG_NEW_SETTINGS_H
+#define PROTO_CONFIG_NEW_SETTINGS_H
+
+#include "proto/base/err.h"
+#include "proto/schema/wire.pb-c.h"
+
+/* Fails with the message of the first unsupported setting of ASK that ACTIVE, which may be NULL, does not have. */
+int mu_conf_check_new_settings(const Mu__ReconfigureAsk *ask, const Mu__Config *active, struct mu_err *err);
+
+#endif
