@@ -79,12 +79,12 @@ if with_controller
   endif
   # GnuTLS: checks the RSA signatures of identity providers' tokens. libmicrohttpd needs it too.
   gnutls_dep = dependency('gnutls')
-  # Lua 5.1 and 5.4: run job_submit.lua, each in a muster-filter of its own.
-  lua_dep = dependency('lua5.1', 'lua-5.1')
-  lua54_dep = dependency('lua5.4', 'lua-5.4')
   # libmicrohttpd: HTTP and TLS for clients that are not trusted.
   microhttpd_dep = dependency('libmicrohttpd', version: '>=0.9.71')
 endif
+# Lua 5.1 and 5.4: run job_submit.lua and cli_filter.lua, each version in a program and a module of its own.
+lua_dep = dependency('lua5.1', 'lua-5.1', required: with_controller)
+lua54_dep = dependency('lua5.4', 'lua-5.4', required: with_controller)
 if with_node
   # hwloc: sockets, cores and NUMA of every kind of node.
   hwloc_dep = dependency('hwloc')
@@ -109,8 +109,8 @@ if with_node
 endif
 subdir('cli')
 subdir('cli/drmaa')
+subdir('log/filter')
 if with_controller
-  subdir('log/filter')
   subdir('log/ctld')
   subdir('cli/web')
 endif

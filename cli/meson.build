@@ -83,6 +83,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'step/libraries.c', 'step/sattach.c', 'step/sbcast.c', 'step/srun.c', 'step/srun_binding.c', 'step/srun_files.c', 'step/srun_het.c',
     'step/sbcast_tree.c', 'step/srun_inherit.c',
     'step/srun_exclude.c', 'step/srun_io.c', 'step/srun_part.c', 'step/srun_pmi.c', 'step/srun_result.c', 'step/srun_signals.c', 'step/srun_site.c',
+    'submit/filter.c', 'submit/filter_options.c', 'submit/user_defaults.c',
     'submit/allocate.c', 'submit/wait_cause.c', 'submit/foreign.c', 'submit/option_check.c', 'submit/refusal.c', 'submit/salloc.c',
     'submit/sbatch.c', 'submit/script_hints.c', 'submit/spank.c', 'submit/step_request.c', 'submit/x11.c',
     'step/job_cluster.c', 'submit/cluster_choice.c', 'submit/nearest_request.c', 'submit/request_part.c', 'submit/trial.c',

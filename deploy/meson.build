@@ -46,7 +46,7 @@ install_data('check-upgrade', 'create-account', install_dir: get_option('libexec
 bin_from_sbin = run_command('realpath', '--canonicalize-missing', '--no-symlinks', '--relative-to', unit_paths['SBINDIR'],
   get_option('prefix') / get_option('bindir'), check: true).stdout().strip()
 install_symlink('sackd', install_dir: get_option('sbindir'), pointing_to: bin_from_sbin / 'muster')
-install_man('../cli/man/sackd.8', '../cli/man/job_submit.lua.5')
+install_man('../cli/man/sackd.8', '../cli/man/cli_filter.lua.5', '../cli/man/job_submit.lua.5')
 if meson.can_run_host_binaries()
   install_symlink('slurm.conf.5', install_dir: get_option('mandir') / 'man5', pointing_to: 'muster.conf.5')
 endif

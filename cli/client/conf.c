@@ -23,6 +23,7 @@
 #include "proto/config/conf_net.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/keys.h"
+#include "proto/config/submit_plugins.h"
 
 #ifndef MU_SYSCONFDIR
 #define MU_SYSCONFDIR "/etc"
@@ -172,6 +173,14 @@ static int take(struct cli_conf *conf, int key, const char *value, struct mu_are
 		conf->key_dir = value;
 	else if (key == MU_KEY_SlurmctldParameters)
 		conf->controller_params = value;
+	else if (key == MU_KEY_SchedulerParameters)
+		conf->scheduler_params = value;
+	else if (key == MU_KEY_CliFilterPlugins)
+		conf->filter.plugins = value;
+	else if (key == MU_KEY_CliFilterParameters)
+		conf->filter.parameters = value;
+	else if (key == MU_KEY_MusterLuaVersion)
+		conf->filter.lua_version = value;
 	else if (key == MU_KEY_MpiDefault)
 		conf->mpi_default = value;
 	else if (key == MU_KEY_MusterSpank)
@@ -364,6 +373,7 @@ static struct cli_conf defaults(const char *path)
 				 .cluster = "",
 				 .launch = "",
 				 .mpi_default = "none",
+				 .filter.lua_version = mu_conf_MusterLuaVersion(NULL),
 				 .spank.timeout_sec = (unsigned)mu_conf_MusterSpankTimeout(NULL),
 				 .interactive_step = mu_conf_InteractiveStepOptions(NULL),
 				 .run_dir = mu_conf_MusterRunDir(NULL),
@@ -436,9 +446,13 @@ static int fetch(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *er
 		return rc;
 	mu_conf_print(row->config, &text, &unused, &unused);
 	rc = cli_conf_text(CLI_CONF_FETCHED, (const char *)text.data, arena, ret, err);
-	if (!rc)
-		ret->spank.text = fetched_plugstack(row, arena);
-	return rc;
+	if (rc)
+		return rc;
+	ret->spank.text = fetched_plugstack(row, arena);
+	for (size_t i = 0; i < row->n_file; i++)
+		if (row->file[i]->name && strcmp(row->file[i]->name, MU_CLI_SCRIPT) == 0)
+			ret->filter.script = row->file[i]->content;
+	return 0;
 }
 
 int cli_conf_file(const char *path, struct mu_arena *arena, struct cli_conf *ret, struct mu_err *err)

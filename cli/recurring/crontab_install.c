@@ -10,6 +10,7 @@
 #include "cli/client/query.h"
 #include "cli/recurring/crontab_file.h"
 #include "cli/submit/allocate.h"
+#include "cli/submit/filter.h"
 #include "cli/submit/option_check.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/srun_image.h"
@@ -47,6 +48,9 @@ static int make_spec(struct cli *c, struct crontab_entry *entry, const char *hom
 		     struct mu_err *err)
 {
 	struct cli_args *options = &entry->options;
+
+	if (cli_filter_options(c, options, NULL, err))
+		return MU_EINVAL;
 	const char *export = cli_args_value(options, OPT_export), *dir = cli_args_value(options, OPT_chdir);
 	char *const login[] = {"--get-user-env"};
 	int rc = 0;

@@ -29,6 +29,7 @@
 #include "cli/step/srun_site.h"
 #include "cli/submit/cluster_choice.h"
 #include "cli/submit/environment.h"
+#include "cli/submit/filter.h"
 #include "cli/submit/nearest_request.h"
 #include "cli/submit/option_check.h"
 #include "cli/submit/option_values.h"
@@ -808,6 +809,7 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 		cli_error(s->cli, "Unable to create step for job %u: %s", s->job.job, err.text);
 	if (rc)
 		return cli_error_exit_code();
+	cli_filter_submitted(s->cli, s->job.job, s->granted->step);
 	say_launch(s);
 	for (size_t k = 0; k <= s->parts && !rc; k++)
 		rc = srun_files_open(k ? &s->part[k - 1] : s, &err);
@@ -990,7 +992,9 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		printf("MPI plugin types are...\n\tnone\n\tpmi2\n\tpmix\n");
 		return 0;
 	}
-	rc = check(&s, &err);
+	rc = cli_filter_options(c, &args, NULL, &err);
+	if (!rc)
+		rc = check(&s, &err);
 	if (!rc)
 		srun_inherit_terminal(c, &args);
 	if (!rc)

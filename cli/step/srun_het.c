@@ -12,6 +12,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/step/srun_site.h"
+#include "cli/submit/filter.h"
 #include "cli/submit/cluster_choice.h"
 #include "cli/submit/het.h"
 #include "cli/submit/option_check.h"
@@ -601,6 +602,16 @@ static int run_alone(struct het *h, struct cli_part *parts, size_t count, int ar
 
 /* ---- the way in ---- */
 
+static int check_component_count(const struct cli *c, size_t count, struct mu_err *err)
+{
+	const char *option = mu_conf_words[MU_WORD_SchedulerParameters_disable_hetjob_steps].name;
+
+	if (count < 2 || !mu_list_has(c->conf.scheduler_params, option))
+		return 0;
+	return mu_fail_cause(err, MU_EDISABLED, MU_CAUSE_OPTION_CONFLICT,
+			     "Job steps that span multiple components of a heterogeneous job are not currently supported");
+}
+
 static int run(struct het *h, struct cli_part *parts, size_t count, int argc, char **argv)
 {
 	struct cli *c = h->s->cli;
@@ -612,13 +623,17 @@ static int run(struct het *h, struct cli_part *parts, size_t count, int argc, ch
 		rc = mu_fail(&err, MU_EDISABLED,
 			     "--bcast is not supported for heterogeneous steps: copy the program to each "
 			     "component with sbcast");
+	if (!rc)
+		rc = check_component_count(c, count, &err);
 	if (!rc && !first)
 		return run_alone(h, parts, count, argc, argv);
 	if (!rc)
 		rc = find_shares(h, parts, count, &err);
 	if (!rc)
+		rc = check_component_count(c, h->count, &err);
+	if (!rc)
 		rc = open_parts(h, first, argc, argv, &err);
-	if (rc == MU_EEXIST)
+	if (rc == MU_EEXIST || err.cause == MU_CAUSE_OPTION_CONFLICT)
 		cli_fatal(c, "%s", err.text);
 	else if (rc)
 		cli_error(c, "%s", err.text);
@@ -671,7 +686,8 @@ bool srun_het(struct srun *s, struct cli_args *args, int argc, char **argv, int 
 	/* Outside a job the groups are those of its own allocation. */
 	if (count == 1 && (!group || !s->job.job || strcmp(group, "0") == 0))
 		return false;
-	if (check_same_cluster(parts, count, &err) || cli_check_later_parts(s->cli, parts, count, &err)) {
+	if (cli_filter_later_parts(s->cli, parts, count, &err) || check_same_cluster(parts, count, &err) ||
+	    cli_check_later_parts(s->cli, parts, count, &err)) {
 		*ret_exit = cli_report_bad_options(s->cli, &err);
 		return true;
 	}

@@ -215,6 +215,11 @@ static bool both_given(const struct cli_args *args, int first, int second)
 	return a && b && a->level == b->level && a->level != CLI_ENVIRONMENT;
 }
 
+static bool tests_program(const struct cli *c)
+{
+	return getenv("SLURM_TEST_EXEC") || mu_list_has(c->conf.launch, mu_conf_words[MU_WORD_LaunchParameters_test_exec].name);
+}
+
 static int check_combinations(struct cli *c, const struct cli_args *args, struct mu_err *err)
 {
 	if (both_given(args, OPT_quiet, OPT_verbose))
@@ -225,7 +230,7 @@ static int check_combinations(struct cli *c, const struct cli_args *args, struct
 	if (cli_args_written(args, OPT_exclusive) && cli_args_written(args, OPT_oversubscribe))
 		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
 				     "--exclusive and --oversubscribe options are mutually exclusive");
-	if (c->command == MU_SRUN && getenv("SLURM_TEST_EXEC") && args->word_count &&
+	if (c->command == MU_SRUN && tests_program(c) && args->word_count &&
 	    !cli_args_has(args, OPT_multi_prog) && !cli_find_program(&c->arena, args->words[0]))
 		return mu_fail_cause(err, MU_ENOENT, MU_CAUSE_NO_PROGRAM, "Can not execute %s",
 				     args->words[0]);

@@ -16,6 +16,7 @@
 #include "cli/submit/allocate.h"
 #include "cli/submit/cluster_choice.h"
 #include "cli/submit/environment.h"
+#include "cli/submit/filter.h"
 #include "cli/submit/het.h"
 #include "cli/submit/nearest_request.h"
 #include "cli/submit/option_check.h"
@@ -302,6 +303,7 @@ static int work(struct salloc *s, bool shell)
 
 	if (!s->cli->quiet && s->components == 1)
 		cli_say(s->cli, "Nodes %s are ready for job", row->node_list ? row->node_list : "");
+	cli_filter_submitted(s->cli, s->a.job.job, CLI_FILTER_NO_STEP);
 	cli_allocation_threads(s->cli, s->spec, s->a.job.row);
 	ask_components(s);
 	if (cli_args_has(s->args, OPT_no_shell))
@@ -351,8 +353,8 @@ int cli_salloc(struct cli *c, int argc, char **argv)
 		return rc;
 	if (c->verbose)
 		cli_spec_dump(c, &args);
-	if (cli_parts_split(c, &args, false, &parts, &count, &err) || cli_select_candidates(c, parts, count, &err) ||
-	    cli_prepare_parts(c, parts, count, &err) || cli_parts_specs(c, parts, count, &err))
+	if (cli_parts_split(c, &args, false, &parts, &count, &err) || cli_filter_parts(c, parts, count, NULL, &err) ||
+	    cli_select_candidates(c, parts, count, &err) || cli_prepare_parts(c, parts, count, &err) || cli_parts_specs(c, parts, count, &err))
 		return cli_report_bad_options(c, &err);
 	const struct cli_args *first = s.args = &parts[0].args;
 	Mu__JobSpec *spec = &parts[0].spec;

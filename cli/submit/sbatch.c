@@ -18,6 +18,7 @@
 #include "cli/submit/wait_cause.h"
 #include "cli/submit/allocate.h"
 #include "cli/submit/environment.h"
+#include "cli/submit/filter.h"
 #include "cli/submit/foreign.h"
 #include "cli/submit/het.h"
 #include "cli/submit/nearest_request.h"
@@ -328,6 +329,7 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 		cli_say_test(c, reply);
 		return 0;
 	}
+	cli_filter_submitted(c, reply->job, CLI_FILTER_NO_STEP);
 	const char *cluster = c->cluster_count ? c->conf.cluster : NULL;
 
 	if (s->wrapped) {
@@ -449,6 +451,8 @@ int cli_sbatch_wrapped(struct cli *c, int argc, char **argv, const struct cli_wr
 	if (read_parts(c, &script, cli_args_has(first, OPT_wrap), parts, &count, &err))
 		return fail_with_hint(c, &script, &err);
 	first->word_count = words;
+	if (cli_filter_parts(c, parts, count, script.command, &err))
+		return cli_report_bad_options(c, &err);
 	if (c->verbose)
 		cli_spec_dump(c, first);
 	/* The PBS and LSF commands could not follow or cancel a job on another cluster. */

@@ -32,21 +32,14 @@ char *filter_script_path(const char *conf_path, struct mu_arena *arena)
 			       conf_path);
 }
 
-int filter_script_check(const Mu__Config *config, const char *conf_path, uint32_t slurm_uid,
-			struct mu_err *err)
+static int run_check(const Mu__Config *config, const char *option, const char *script, uint32_t slurm_uid,
+		     struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	char *argv[] = {NULL,
-			(char *)"--check",
-			filter_script_path(conf_path, &arena),
-			config->cluster_name,
-			mu_arena_printf(&arena, "%u", slurm_uid),
-			NULL};
+	char *argv[] = {NULL, (char *)option, (char *)script, config->cluster_name, mu_arena_printf(&arena, "%u", slurm_uid), NULL};
 	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
 	int status = 0;
 
-	if (!mu_submit_plugin_listed(mu_conf_JobSubmitPlugins(config), MU_SUBMIT_LUA))
-		return 0;
 	if (filter_program_find(filter_program_name(config), &arena, &argv[0], err))
 		return MU_ENOENT;
 	int error = -spawn_run(&(struct spawn){.argv = argv, .fd[1] = SPAWN_OUTPUT}, &output, &status);
@@ -57,4 +50,26 @@ int filter_script_check(const Mu__Config *config, const char *conf_path, uint32_
 		return mu_fail(err, MU_ENOENT, "cannot run %s: %s", argv[0], strerror(error));
 	return status ? mu_fail(err, MU_EFILTER, "%s", *line ? line : "the script crashes while it is loaded")
 		      : 0;
+}
+
+int filter_script_check(const Mu__Config *config, const char *conf_path, uint32_t slurm_uid,
+			struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+
+	if (!mu_submit_plugin_listed(mu_conf_JobSubmitPlugins(config), MU_SUBMIT_LUA))
+		return 0;
+	return run_check(config, "--check", filter_script_path(conf_path, &arena), slurm_uid, err);
+}
+
+int filter_cli_script_check(const Mu__Config *config, const char *conf_path, uint32_t slurm_uid, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *path = mu_conf_word_text(config, MU_WORD_CliFilterParameters_cli_filter_lua_path, &arena);
+
+	if (!mu_cli_lua_listed(mu_conf_CliFilterPlugins(config)))
+		return 0;
+	if (!path)
+		path = mu_arena_printf(&arena, "%.*s" MU_CLI_SCRIPT, (int)(basename(conf_path) - conf_path), conf_path);
+	return run_check(config, "--check-cli", path, slurm_uid, err);
 }

@@ -18,5 +18,7 @@ char *filter_script_path(const char *conf_path, struct mu_arena *arena);
  * top level, and blocks for up to 5 seconds. 0, MU_ENOENT without the program, or MU_EFILTER. */
 int filter_script_check(const Mu__Config *config, const char *conf_path, uint32_t slurm_uid,
 			struct mu_err *err);
+/* The same for cli_filter.lua. */
+int filter_cli_script_check(const Mu__Config *config, const char *conf_path, uint32_t slurm_uid, struct mu_err *err);
 
 #endif

@@ -11,6 +11,7 @@
 #include "log/client/plugstack.h"
 #include "log/os/files.h"
 #include "proto/config/conf_lines.h"
+#include "proto/config/submit_plugins.h"
 
 #define DATABASE_FILE "slurmdbd.conf"
 
@@ -40,7 +41,6 @@ static void check_unread_files(struct check *k)
 	    {"acct_gather.conf", NULL},
 	    {"burst_buffer.conf", NULL},
 	    {"burst_buffer.lua", NULL},
-	    {"cli_filter.lua", NULL},
 	    {"helpers.conf", NULL},
 	    {"jobcomp.lua", NULL},
 	    {"knl_generic.conf", NULL},
@@ -66,6 +66,8 @@ static void check_unread_files(struct check *k)
 		else
 			k->report(k->arg, MU_CONF_IGNORED, files[i].name);
 	}
+	if (!mu_cli_lua_listed(mu_conf_CliFilterPlugins(k->config)) && access(path_beside(k, MU_CLI_SCRIPT), F_OK) == 0)
+		k->report(k->arg, MU_CONF_IGNORED, MU_CLI_SCRIPT);
 }
 
 static const char *read_text(struct check *k, const char *path)

@@ -24,6 +24,7 @@
 #include "sched/sched.h"
 
 enum {
+	EXIT_UNSUPPORTED = 3,
 	KINDS = MU_CONF_IGNORED + 1,
 	SOCKET_PATH_MAX = 100, /* as ctl_setup has it */
 };
@@ -32,18 +33,22 @@ struct check {
 	const char *path;
 	struct mu_arena arena;
 	struct mu_buf found[KINDS];
-	size_t errors;
+	size_t errors; /* other than unsupported settings */
+	bool has_unsupported;
 };
 
 static void on_finding(void *arg, enum mu_conf_finding kind, const char *text)
 {
-	if (kind == MU_CONF_UNSUPPORTED)
-		kind = MU_CONF_ERROR;
 	struct check *k = arg;
+
+	k->errors += kind == MU_CONF_ERROR;
+	if (kind == MU_CONF_UNSUPPORTED) {
+		k->has_unsupported = true;
+		kind = MU_CONF_ERROR;
+	}
 	struct mu_buf *out = &k->found[kind];
 
 	text = mu_mask_string(mu_arena_strdup(&k->arena, text));
-	k->errors += kind == MU_CONF_ERROR;
 	if (kind == MU_CONF_ERROR)
 		mu_buf_printf(out, "musterd: error: %s\n", text);
 	else if (kind == MU_CONF_IGNORED)
@@ -128,6 +133,10 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 	add_error(k, no_user, &err);
 	if (!no_user && filter_script_check(config, k->path, uid, &err))
 		add_error(k, mu_wrap(&err, "JobSubmitPlugins=lua"), &err);
+	/* It may need modules that only the hosts with commands have. */
+	if (!no_user && filter_cli_script_check(config, k->path, uid, &err))
+		on_finding(k, MU_CONF_WARNING,
+			   mu_arena_printf(&k->arena, "CliFilterPlugins=lua: sbatch, srun and salloc would fail on this host: %s", err.text));
 	lua_review(config, k->path, on_finding, k);
 	for (size_t i = 0; i < config->n_controller; i++) {
 		const char *name = config->controller[i]->name;
@@ -235,9 +244,11 @@ int ctl_check_config(const char *path)
 		check_plugins(&k, config);
 	}
 	print_findings(&k);
-	if (config && !k.errors)
+	if (config && !k.errors && !k.has_unsupported)
 		printf("%s is valid: cluster %s, controllers %zu, partitions %zu\n", path,
 		       config->cluster_name, config->n_controller, config->n_partition);
 	mu_arena_free(&k.arena);
-	return k.errors != 0;
+	if (k.errors)
+		return 1;
+	return k.has_unsupported ? EXIT_UNSUPPORTED : 0;
 }

@@ -1,7 +1,8 @@
 /* muster-filter runs the JobSubmitPlugins for musterd, so that a site's script never runs inside the controller.
  *
  *   muster-filter SCRIPT                        serves musterd on descriptor 3; see filter.proto
- *   muster-filter --check SCRIPT CLUSTER UID    loads the script, as UID if started by root; prints why it cannot */
+ *   muster-filter --check SCRIPT CLUSTER UID    loads the script, as UID if started by root; prints why it cannot
+ *   muster-filter --check-cli SCRIPT CLUSTER UID  the same for cli_filter.lua */
 #include <fcntl.h>
 #include <grp.h>
 #include <signal.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "log/filter/channel.h"
+#include "log/filter/cli_script.h"
 #include "log/filter/plugins.h"
 #include "log/filter/script.h"
 #include "log/os/nss.h"
@@ -88,8 +90,27 @@ static int become_user(uid_t uid, struct mu_err *err)
 	return 0;
 }
 
+static void discard_log(enum diag_level level, const char *text)
+{
+}
+
+static const char *empty_object(void)
+{
+	return "{}";
+}
+
+/* The top level of the script gets no options. */
+static int load_cli_script(const char *path, const char *cluster, struct mu_err *err)
+{
+	static const struct cli_script_host host = {
+	    .options_json = empty_object, .environment_json = empty_object, .log = discard_log};
+
+	return muster_cli_script.load(&host, path, cluster, (struct mu_view){0}, err);
+}
+
 /* Prints one line to standard output if the script is unusable. What the script itself prints is discarded. */
-__attribute__((noreturn)) static void check(const char *path, const char *cluster, uid_t uid)
+__attribute__((noreturn)) static void check(int (*load)(const char *, const char *, struct mu_err *),
+					    const char *path, const char *cluster, uid_t uid)
 {
 	int nowhere = open("/dev/null", O_RDWR | O_CLOEXEC);
 	struct mu_err err = {0};
@@ -101,7 +122,7 @@ __attribute__((noreturn)) static void check(const char *path, const char *cluste
 	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = report_timeout}, NULL);
 	(void)alarm(CHECK_SEC);
 	(void)atexit(report_exit);
-	if (become_user(uid, &err) || script_load(path, cluster, &err))
+	if (become_user(uid, &err) || load(path, cluster, &err))
 		(void)dprintf(verdict_fd, "%s\n", mu_mask_string(err.text));
 	_exit(err.code != 0);
 }
@@ -109,7 +130,9 @@ __attribute__((noreturn)) static void check(const char *path, const char *cluste
 int main(int argc, char **argv)
 {
 	if (argc == 5 && strcmp(argv[1], "--check") == 0)
-		check(argv[2], argv[3], (uid_t)strtoul(argv[4], NULL, 10));
+		check(script_load, argv[2], argv[3], (uid_t)strtoul(argv[4], NULL, 10));
+	if (argc == 5 && strcmp(argv[1], "--check-cli") == 0)
+		check(load_cli_script, argv[2], argv[3], (uid_t)strtoul(argv[4], NULL, 10));
 	if (argc == 2 && argv[1][0] != '-')
 		serve(argv[1]);
 	(void)fprintf(stderr, "muster-filter is started by musterd; musterd -t checks job_submit.lua\n");

@@ -8,11 +8,10 @@
 #include <lauxlib.h>
 
 #include "log/filter/channel.h"
-#include "log/filter/constants.h"
 #include "log/filter/records.h"
+#include "log/filter/slurm_table.h"
 #include "proto/schema/pb.h"
 #include "proto/value/spank_env.h"
-#include "proto/value/units.h"
 
 enum { MESSAGE_BYTES_MAX = 8192 };
 enum record_kind { PARTITION, RESERVATION, JOB };
@@ -31,42 +30,17 @@ void objects_set_request(struct desc *desc, struct mu_buf *messages)
 	user_messages = messages;
 }
 
-/* Lua 5.4 would write a whole floating-point number as 7.0. */
-static void push_number(lua_State *L, double number)
-{
-	if (number > -0x1p53 && number < 0x1p53 && number == (double)(lua_Integer)number)
-		lua_pushinteger(L, (lua_Integer)number);
-	else
-		lua_pushnumber(L, number);
-}
-
 static int push_value(lua_State *L, struct value v)
 {
 	if (v.type == VALUE_TEXT)
 		lua_pushlstring(L, v.text, v.len);
 	else if (v.type == VALUE_NUMBER)
-		push_number(L, v.number);
+		slurm_table_push_number(L, v.number);
 	else if (v.type == VALUE_BOOLEAN)
 		lua_pushboolean(L, v.number > 0);
 	else
 		lua_pushnil(L);
 	return 1;
-}
-
-/* Pushes an empty table with these metamethods. GET takes the UPVALUES values on top of the stack. */
-static void push_proxy(lua_State *L, lua_CFunction get, int upvalues, lua_CFunction set)
-{
-	lua_pushcclosure(L, get, upvalues);
-	lua_newtable(L);
-	lua_createtable(L, 0, 2);
-	lua_pushvalue(L, -3);
-	lua_setfield(L, -2, "__index");
-	if (set) {
-		lua_pushcfunction(L, set);
-		lua_setfield(L, -2, "__newindex");
-	}
-	lua_setmetatable(L, -2);
-	lua_remove(L, -2);
 }
 
 /* The script's path at 0, and its arguments from 1. Nil if there are none. */
@@ -136,7 +110,7 @@ static void push_record(lua_State *L, enum record_kind kind, const void *data, s
 {
 	lua_pushinteger(L, kind);
 	lua_pushlstring(L, data, len);
-	push_proxy(L, get_record_field, 2, NULL);
+	slurm_table_push_proxy(L, get_record_field, 2, NULL);
 }
 
 static void push_message_record(lua_State *L, enum record_kind kind, const ProtobufCMessage *row)
@@ -205,7 +179,7 @@ static int get_desc_field(lua_State *L)
 		return push_spank_env(L, current_request(L)->spec);
 	if (strcmp(name, "environment") != 0)
 		return push_value(L, desc_get(current_request(L), name));
-	push_proxy(L, get_variable, 0, set_variable);
+	slurm_table_push_proxy(L, get_variable, 0, set_variable);
 	return 1;
 }
 
@@ -307,7 +281,7 @@ int objects_push_arguments(lua_State *L)
 	lua_setfield(L, -2, "reservations");
 	lua_pop(L, 1);
 
-	push_proxy(L, get_desc_field, 0, set_desc_field);
+	slurm_table_push_proxy(L, get_desc_field, 0, set_desc_field);
 	if (request->job)
 		push_message_record(L, JOB, &request->job->base);
 	lua_createtable(L, 0, (int)call->n_partition);
@@ -315,74 +289,11 @@ int objects_push_arguments(lua_State *L)
 		push_message_record(L, PARTITION, &call->partition[i]->base);
 		lua_setfield(L, -2, call->partition[i]->conf->name);
 	}
-	push_number(L, call->author->uid);
+	slurm_table_push_number(L, call->author->uid);
 	return request->job ? 4 : 3;
 }
 
 /* ---- the table slurm ---- */
-
-/* From Lua 5.2 on, %s takes any value. Scripts rely on that for fields that are not set. */
-static void convert_to_text(lua_State *L, int index)
-{
-	if (lua_isstring(L, index))
-		return;
-	if (lua_isboolean(L, index))
-		lua_pushstring(L, lua_toboolean(L, index) ? "true" : "false");
-	else
-		lua_pushstring(L, luaL_typename(L, index));
-	lua_replace(L, index);
-}
-
-/* Replaces the arguments by what string.format, the first upvalue, makes of them. A faulty format must not refuse
- * the job, so it is logged, and the arguments are joined as they are. */
-static const char *format_arguments(lua_State *L)
-{
-	int count = lua_gettop(L);
-
-	luaL_checkstack(L, count + 2, "too many arguments");
-	lua_pushvalue(L, lua_upvalueindex(1));
-	for (int i = 1; i <= count; i++) {
-		convert_to_text(L, i);
-		lua_pushvalue(L, i);
-	}
-	if (lua_pcall(L, count, 1, 0)) {
-		luaL_where(L, 1);
-		channel_log(DIAG_ERROR, "%sthe message does not match its format: %s", lua_tostring(L, -1),
-			    lua_isstring(L, -2) ? lua_tostring(L, -2) : "no reason given");
-		lua_settop(L, count);
-		lua_pushliteral(L, "");
-		for (int i = 1; i <= count; i++) {
-			lua_pushstring(L, i > 1 ? " " : "");
-			lua_pushvalue(L, i);
-			lua_concat(L, 3);
-		}
-	}
-	lua_insert(L, 1);
-	lua_settop(L, 1);
-	return lua_tostring(L, 1);
-}
-
-static int log_formatted(lua_State *L)
-{
-	channel_log((enum diag_level)lua_tointeger(L, lua_upvalueindex(2)), "lua: %s", format_arguments(L));
-	return 0;
-}
-
-/* slurm.log(level, text), where 0 is info. */
-static int log_at_level(lua_State *L)
-{
-	lua_Integer level = luaL_checkinteger(L, 1);
-
-	if (level >= 0 && level <= DIAG_DEBUG5 - DIAG_INFO)
-		channel_log((enum diag_level)(DIAG_INFO + level), "lua: %s", luaL_checkstring(L, 2));
-	return 0;
-}
-
-static int log_error(lua_State *L)
-{
-	channel_log(DIAG_ERROR, "lua: %s", luaL_checkstring(L, 1));
-	return 0;
-}
 
 static int tell_user(lua_State *L)
 {
@@ -395,17 +306,8 @@ static int tell_user(lua_State *L)
 
 static int tell_user_formatted(lua_State *L)
 {
-	(void)format_arguments(L);
+	(void)slurm_table_format(L);
 	return tell_user(L);
-}
-
-static int time_to_minutes(lua_State *L)
-{
-	int64_t sec;
-
-	if (mu_span_parse(luaL_checkstring(L, 1), &sec, NULL))
-		return push_value(L, value_number(-2));
-	return push_value(L, sec < 0 ? value_number(-1) : value_minutes(sec));
 }
 
 static int get_qos_priority(lua_State *L)
@@ -419,62 +321,30 @@ static int get_qos_priority(lua_State *L)
 	return push_value(L, value_optional(answer->has_priority, answer->priority));
 }
 
-/* An unknown error code must not read as nil, because returning nil accepts the job. */
 static int get_slurm_field(lua_State *L)
 {
 	const char *name = luaL_checkstring(L, 2);
 
-	if (strncmp(name, "ESLURM_", 7) == 0)
-		return push_value(L, value_number(SLURM_ERROR));
 	if (strcmp(name, "jobs") != 0 && strcmp(name, "reservations") != 0)
-		return 0;
+		return slurm_table_get_unknown(L);
 	push_all_records(L, strcmp(name, "jobs") == 0 ? JOB : RESERVATION);
 	lua_pushvalue(L, -1);
 	lua_setfield(L, 1, name);
 	return 1;
 }
 
-static void add_formatting_function(lua_State *L, const char *name, lua_CFunction function,
-				    enum diag_level level)
-{
-	lua_getglobal(L, "string");
-	lua_getfield(L, -1, "format");
-	lua_remove(L, -2);
-	lua_pushinteger(L, level);
-	lua_pushcclosure(L, function, 2);
-	lua_setfield(L, -2, name);
-}
-
 void objects_open(lua_State *L, const char *cluster)
 {
-	static const luaL_Reg functions[] = {{"log", log_at_level},
-					     {"error", log_error},
-					     {"user_msg", tell_user},
-					     {"time_str2mins", time_to_minutes},
-					     {"get_qos_priority", get_qos_priority},
-					     {NULL, NULL}};
-	static const char *const log_names[] = {"log_error",  "log_info",   "log_verbose", "log_debug",
-						"log_debug2", "log_debug3", "log_debug4"};
+	static const luaL_Reg functions[] = {
+	    {"user_msg", tell_user}, {"get_qos_priority", get_qos_priority}, {NULL, NULL}};
 
 #if LUA_VERSION_NUM >= 503
 	add_bitwise_operators(L);
 #endif
-	push_proxy(L, get_slurm_field, 0, NULL);
-	for (const luaL_Reg *f = functions; f->name; f++) {
-		lua_pushcfunction(L, f->func);
-		lua_setfield(L, -2, f->name);
-	}
-	for (unsigned i = 0; i < sizeof log_names / sizeof *log_names; i++)
-		add_formatting_function(L, log_names[i], log_formatted, (enum diag_level)(DIAG_ERROR + i));
-	add_formatting_function(L, "log_user", tell_user_formatted, DIAG_INFO);
-	for (const struct constant *c = filter_constants; c < filter_constants + filter_constant_count; c++) {
-		if (!c->name)
-			continue;
-		push_number(L, c->value);
-		lua_setfield(L, -2, c->name);
-	}
-	lua_pushstring(L, cluster);
-	lua_setfield(L, -2, "CLUSTER_NAME");
+	slurm_table_push_proxy(L, get_slurm_field, 0, NULL);
+	slurm_table_fill(L, cluster, channel_log);
+	slurm_table_add_functions(L, functions);
+	slurm_table_add_formatting(L, "log_user", tell_user_formatted, DIAG_INFO);
 	lua_pushvalue(L, -1);
 	lua_setfield(L, LUA_REGISTRYINDEX, "slurm");
 	lua_setglobal(L, "slurm");

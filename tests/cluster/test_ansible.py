@@ -61,9 +61,9 @@ def upgrade(site, play, packages):
     play.variables["muster_slurmctld_parameters"] = ["hold_feature_version"]
     play.run("-e", "muster_version=" + version).refused("hold_feature_version is not active yet")
     config = play.variables["muster_config"]
-    play.variables["muster_config"] += "MCSPlugin=mcs/user\n"
+    play.variables["muster_config"] += "SlurmdParameters=compat_confinement\nTaskPlugin=task/affinity\n"
     play.run().ok()
-    play.run("-e", "muster_version=" + version).refused("MCSPlugin=mcs/user", "Nothing is upgraded")
+    play.run("-e", "muster_version=" + version).refused("compat_confinement", "Nothing is upgraded")
     play.variables["muster_config"] = config
     play.run().ok()
     play.variables["muster_version"] = version
@@ -79,8 +79,8 @@ def upgrade(site, play, packages):
         equal(site[name].run("dpkg-query -W -f '${Version}' muster-client").ok().out, version, "the version on " + name)
     check(site["head1"].path("/var/backups/muster/before-%s/BACKUP" % version).exists(), "there is no backup")
     configure = "/var/lib/dpkg/info/muster-controller.postinst configure 0.7.0"
-    site["head1"].run("echo MCSPlugin=mcs/user >>/etc/slurm/slurm.conf && " + configure).refused("MCSPlugin=mcs/user", "keeps running")
-    site["head1"].run("sed -i /MCSPlugin/d /etc/slurm/slurm.conf").ok()
+    site["head1"].run("echo KillWait=soon >>/etc/slurm/slurm.conf && " + configure).refused("KillWait", "keeps running")
+    site["head1"].run("sed -i /KillWait=soon/d /etc/slurm/slurm.conf").ok()
     equal(daemons(site), after, "the daemons after a package has refused the file")
     play.check_unchanged()
     equal(feature_version(site), old_feature_version, "the feature version under the hold")

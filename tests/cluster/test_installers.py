@@ -48,8 +48,8 @@ def lay_out(t):
 def test_packages_check_before_restart(t):
     top = lay_out(t)
     good, bad = top / "good.conf", top / "with blank.conf"
-    good.write_text(CONF)
-    bad.write_text(CONF + "MCSPlugin=mcs/user\n")
+    good.write_text(CONF + "MCSPlugin=mcs/user\n")  # It has had no effect so far either.
+    bad.write_text(CONF + "MCSPlugin=mcs/user\nKillWait=soon\n")
 
     def upgrade(package, options):
         script = pathlib.Path(TOP, "deploy/debian", package + ".postinst").read_text()
@@ -63,7 +63,7 @@ def test_packages_check_before_restart(t):
     upgrade("muster-controller", "SLURM_CONF=%s" % bad).ok()  # It does not run.
     (top / "active").touch()
     for options in ("SLURM_CONF=%s" % bad, "SLURM_CONF=%s\nOPTIONS=\"-D \\\n -f '%s'\"\r\n" % (good, bad)):
-        upgrade("muster-controller", options).refused("MCSPlugin=mcs/user", "keeps running", "dpkg --configure -a")
+        upgrade("muster-controller", options).refused("KillWait", "keeps running", "dpkg --configure -a")
     for options in ('SLURM_CONF="%s"' % good, "OPTIONS=-f /x\nOPTIONS=-D -n localhost -f %s\n# OPTIONS=-f /y\n" % good):
         upgrade("muster-controller", options).ok()
     upgrade("muster-web", 'OPTIONS=":6820"\n').refused("--behind-tls-proxy", "keeps running")

@@ -13,7 +13,7 @@ from lint import hardening
 
 FILES = {
     "muster-client": "usr/bin/sbatch usr/sbin/sackd usr/share/man/man5/slurm.conf.5.gz usr/share/man/man8/sackd.8.gz "
-                     "usr/include/muster/slurm/spank.h "
+                     "usr/include/muster/slurm/spank.h usr/libexec/muster/cli-filter-lua5.1.module "
                      "usr/share/bash-completion/completions/sbatch lib/systemd/system/sackd.service etc/muster/keys etc/slurm",
     "muster-controller": "usr/sbin/slurmctld usr/libexec/muster/muster-filter "
                          "usr/libexec/muster/muster-history usr/share/man/man8/slurmctld.8.gz "

@@ -1,13 +1,17 @@
-"""A file that configures a protection which Muster lacks is refused."""
+"""A setting whose rule Muster would lose cannot come into a cluster."""
 import pathlib
 
 from harness import check, equal, local, test, wait_until
+from plain_hosts import Site
+from test_first_start import HEAD, N1
 
 TMPFS = "JobContainerType=job_container/tmpfs"
 # Lines of muster.conf, files beside it, and what the refusal names: the setting and the remedy.
 REFUSED = [
     ("MCSPlugin=mcs/group\nMCSParameters=enforced,select,privatedata", {}, ["MCSPlugin=mcs/group", "ExclusiveUser=YES"]),
     ("JobSubmitPlugins=require_timelimit,job_submit/throttle", {}, ["JobSubmitPlugins=job_submit/throttle", "job_submit.lua"]),
+    ("PriorityFlags=NO_FAIR_TREE\nPriorityType=priority/multifactor\nPriorityWeightFairshare=10", {},
+     ["PriorityFlags=NO_FAIR_TREE", "remove this flag"]),
     ("Include more.conf", {"more.conf": "privatedata=jobs,usgae\n"}, ["more.conf line 1: PrivateData=usgae", "muster.conf(5)"]),
     ("", {"plugstack.conf": "optional a.so\ninclude b.conf\n", "b.conf": "required b.so\n"}, ["b.conf:1", "b.so", "MusterSpank=yes"]),
     (TMPFS, {"job_container.conf": "BasePath=none\nInitScript=/bin/true\n"}, ["InitScript", "Prolog"]),
@@ -16,6 +20,7 @@ REFUSED = [
     ("PrivateData=jobs", {"slurmdbd.conf": "PrivateData=usgae\n"}, ["PrivateData=usgae", "muster.conf"]),
     ("", {"slurmdbd.conf": "Include db.conf\n", "db.conf": "DisableCoordDBD=YES\n"}, ["DisableCoordDBD=YES", "coordinators"])]
 ACCEPTED = [
+    ("PriorityFlags=NO_FAIR_TREE\nFairShareDampeningFactor=5\nSchedulerTimeSlice=60", {}),
     ("MCSPlugin=mcs/none\nPrEpPlugins=prep/script\nSlurmdUser=root\nTLSType=tls/none\nJobSubmitPlugins=require_timelimit", {}),
     ("", {"plugstack.conf": "optional a.so\n# required b.so\n", "job_container.conf": "InitScript=/bin/true\n"}),
     (TMPFS, {"job_container.conf": "BasePath=none EntireStepInNS=true\n"}),
@@ -40,7 +45,8 @@ def test_missing_protections(t):
         c.run("scontrol", "reconfigure", "--plan").ok()
     for lines, files, words in REFUSED:
         write_files(c, base, lines, files)
-        for command in ("musterd -t", "scontrol reconfigure", "musterd --reload -n c1"):
+        equal(c.run("musterd", "-t").code, 3, "the exit code of musterd -t with " + lines)
+        for command in ("musterd -t", "scontrol reconfigure --plan", "scontrol reconfigure", "musterd --reload -n c1"):
             check("hunter2" not in c.run(*command.split()).refused(*words).err, "%s shows the database's password", command)
     equal(c.run("muster", "events", "--from", "@1", "--kind", "config_set").ok().out, "", "the changes of the configuration")
 
@@ -54,9 +60,16 @@ def test_missing_protections(t):
 
     c.stop("c1")
     wait_until("the controller's end", 30, lambda: not local.child_of(c.c, "c1"))
-    for lines, files, words in REFUSED:
-        write_files(c, base, lines, files)
-        c.run("musterd", "-D", "-n", "c1").refused("fatal", *words)
-    write_files(c, base, "", {})
     c.start("c1")
+    wait_until("the controller's report", 30, lambda: "MCSPlugin=mcs/group" in pathlib.Path(c.dir, "log/c1.log").read_text())
     c.run("srun", "true").ok()
+    check("mcs/group" not in c.run("scontrol", "show", "config").ok().out, "the restart has activated the setting")
+
+
+@test(prolog=False)
+def test_missing_protection_at_first_start(t):
+    head = Site(t).host("head")
+    head.configure(*HEAD, N1, "MCSPlugin=mcs/group")
+    head.run("slurmctld -D").refused("Cannot bootstrap", "MCSPlugin=mcs/group")
+    head.configure(*HEAD, N1)
+    head.run("slurmctld && sinfo").ok()

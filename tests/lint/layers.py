@@ -97,7 +97,7 @@ LAYERS = {
     "cli/args": COMMAND + "cli/*",
     "cli/format": COMMAND + "cli/*",
     "cli/history": COMMAND + "cli/*",
-    "cli/submit": COMMAND + "log/spank cli/*",
+    "cli/submit": COMMAND + "log/filter log/spank cli/*",
     "cli/step": COMMAND + "log/broadcast log/spank cli/*",
     "cli/recurring": COMMAND + "cli/client cli/args cli/format cli/submit",
     "cli/scontrol": COMMAND + "cli/*",

@@ -38,6 +38,9 @@
 
     - name: Check the files
       ansible.builtin.command: musterd -t -f {{ muster__state_dir }}/new/slurm.conf
+      register: muster__check
+      # With status 3, the next task accepts the settings that the cluster has already.
+      failed_when: muster__check.rc != 0 and (muster__check.rc != 3 or muster__is_new)
       changed_when: false
 
     # The cluster also refuses what does not fit its jobs. If it is down, the new files may be what it needs to start.

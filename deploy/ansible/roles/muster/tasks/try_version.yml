@@ -1,5 +1,6 @@
 ---
 # Installs nothing. With status 127, the new musterd does not run before its dependencies are installed, and its package checks instead.
+# With status 3, it names settings that have had no effect so far either.
 - name: Check the installed files with the new musterd
   ansible.builtin.shell: |
     set -e
@@ -14,6 +15,7 @@
     {% endif %}
     usr/sbin/musterd -t || {
       status=$?
+      [ $status -ne 3 ] || exit 0
       echo "Nothing is upgraded. Correct the inventory, and run the role with the old muster_version first." >&2
       exit $status
     }

@@ -20,7 +20,8 @@ muster__user_keys: "{{ muster__login_keys + ['TaskProlog', 'TaskEpilog'] }}"
 muster__slurm_keys: [PrologSlurmctld, EpilogSlurmctld, RebootProgram, SuspendProgram, ResumeProgram, ResumeFailProgram, ResvProlog,
                      ResvEpilog, JobCompLoc, MailProg]
 # The files that commands read, or that all hosts fetch, and the lines that name further such files.
-muster__public_files: [slurm.conf, cgroup.conf, gres.conf, job_container.conf, oci.conf, plugstack.conf, topology.conf, topology.yaml]
+muster__public_files: [slurm.conf, cgroup.conf, cli_filter.lua, gres.conf, job_container.conf, oci.conf, plugstack.conf,
+                       topology.conf, topology.yaml]
 muster__public_lines:
   '(?im)^[ \t]*include[ \t].*|^[^#\n]*?\b(?:(?:MusterClusters|PlugStackConfig) *= *\S+|(?:Prolog|Epilog) *= *"?[^/\s"]+)'
 muster__programs: "{{ muster__node_programs if muster__is_node else muster__login_programs }}"
