@@ -69,7 +69,9 @@ def pilot(site):
 
 def acceptance(site):
     """The site's GPUs have no driver, which is the one fault to find."""
-    out = site.run("muster doctor --acceptance", "bob", timeout=900).out
+    with teams.quiet(site):
+        out = site.run("muster doctor --acceptance", "bob", timeout=900).out
+        site.output("/opt/muster/bin/muster doctor --nodes")
     equal((set(re.findall(r"^FAULT +(\S+)", out, re.M)), "jobs run" in out), ({"detection"}, True), "the faults in " + out)
 
 
@@ -80,7 +82,6 @@ def check_pilot(site):
     site.output("sacctmgr -i add user dave account=physics")
     site.step("hand-over")
     equal(sorted(site.run("srun -Q -N2 hostname", "dave").ok().out.split()), list(PILOT), "a new member's job after a late sync")
-    site.output("/opt/muster/bin/muster doctor --nodes")
     equal(site.run("module use /etc/muster/modulefiles; module load muster; type -P srun; module unload muster; type -P srun", "carol").out,
           "/opt/muster/bin/srun\n/usr/bin/srun\n", "the commands with and without the module")
     site.check_neighbor("n3")

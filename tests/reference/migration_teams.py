@@ -1,5 +1,6 @@
 """Two teams that submit, cancel and chain jobs during a migration, and the judgement of what they saw. See scripts/team-round."""
 import collections
+import contextlib
 import dataclasses
 
 from harness import check, equal, wait_until
@@ -52,13 +53,32 @@ def finish_rounds(site):
     site.output("; ".join("flock /tmp/cluster/%s.lock true" % user for user in USERS), timeout=WAIT_SEC)
 
 
+@contextlib.contextmanager
+def pace(site, name):
+    """Makes the teams "hurry" or "pause"."""
+    site.output("touch /tmp/cluster/" + name)
+    yield
+    site.output("rm /tmp/cluster/" + name)
+
+
+@contextlib.contextmanager
+def quiet(site):
+    """For commands with time limits, which an emulated guest keeps only when it has nothing else to do."""
+    with pace(site, "pause"):
+        finish_rounds(site)
+        site.wait_for("{ squeue -ho %j -t R,CG; /opt/muster/bin/squeue -ho %j -t R,CG; } | grep -cE '^(bob|carol)-'", "0")
+        yield
+
+
 def wait_for_rounds(site, count=2):
     """Two rounds use an old and a new shell. Returns the systems that each user has reached in them."""
     def rounds(user):
         return [words[2] for words in read_log(site, user) if words[0] == "round"]
     finish_rounds(site)
     before = {user: len(rounds(user)) for user in USERS}
-    wait_until("%d rounds of each team" % count, WAIT_SEC, lambda: all(len(rounds(user)) >= before[user] + count for user in USERS), 15)
+    with pace(site, "hurry"):
+        wait_until("%d rounds of each team" % count, WAIT_SEC,
+                   lambda: all(len(rounds(user)) >= before[user] + count for user in USERS), 10)
     return {user: set(rounds(user)[before[user]:]) for user in USERS}
 
 
@@ -73,7 +93,8 @@ def wait_until_seen(site, ids):
     def have_been_seen():
         finish_rounds(site)
         return {job.id for job in read_jobs(site).values() if job.seen} >= set(ids)
-    wait_until("the owners' sight of the ends of %s" % ids, WAIT_SEC, have_been_seen, 15)
+    with pace(site, "hurry"):
+        wait_until("the owners' sight of the ends of %s" % ids, WAIT_SEC, have_been_seen, 15)
 
 
 def must_run(job, jobs):
