@@ -41,7 +41,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'scontrol/show_config.c', 'scontrol/show_job.c', 'scontrol/show_node.c', 'scontrol/show_step.c',
     'scontrol/show_system.c', 'scontrol/update.c', 'scontrol/update_job.c', 'scontrol/update_parts.c', 'scontrol/update_step.c',
     'submit/environment.c', 'submit/het.c', 'submit/host_file.c', 'submit/script.c', 'submit/spec.c',
-    'submit/option_values.c', 'submit/spec_gpus.c', 'submit/srun_image.c', 'submit/submitter.c',
+    'submit/option_values.c', 'submit/node_counts.c', 'submit/spec_gpus.c', 'submit/srun_image.c', 'submit/submitter.c',
   ),
   dependencies: cli_deps, c_args: cli_args)
 cli_shared_dep = declare_dependency(link_with: cli_lib, dependencies: cli_deps)

@@ -19,6 +19,7 @@
 #include "proto/schema/import_limits.h"
 #include "proto/value/gpu_usage.h"
 #include "proto/value/spec_hints.h"
+#include "proto/value/prolog_status.h"
 #include "proto/value/states.h"
 #include "proto/value/usage.h"
 
@@ -397,6 +398,8 @@ int32_t cli_job_exit_code(const Mu__JobRow *j)
 
 int32_t cli_job_exit_signal(const Mu__JobRow *j)
 {
+	if (mu_job_failed_in_prolog(j))
+		return j->exit_signal;
 	return !j->imported && (was_ended_by_cluster(j) || final_state(j) == JOB_NODE_FAIL) ? 0 : j->exit_signal;
 }
 

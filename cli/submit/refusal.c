@@ -150,9 +150,9 @@ static const char *summary(const Mu__JobSpec *spec, int code)
 		return mu_strerror(MU_ENODECONFIG);
 	if (code == MU_EPERM && spec->nice < 0)
 		return "Invalid --nice value";
-	if (code == MU_ETIMELIMIT && spec->time_min_sec > 0 && spec->deadline_usec)
+	if (code == MU_ETIMELIMIT && spec->has_time_min_sec)
 		return "Invalid time-min specification (exceeds job's time or other limits)";
-	if (code == MU_EFEATURE && !spec->features && spec->batch_features)
+	if (code == MU_EFEATURE && spec->batch_features)
 		return "Job --batch option is invalid or not a subset of --constraint";
 	if (code == MU_EFEATURE && !spec->features && spec->prefer)
 		return "Invalid preferred feature specification";

@@ -13,6 +13,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/submit/node_counts.h"
 #include "cli/submit/spec_gpus.h"
 #include "proto/base/compare.h"
 #include "proto/base/map.h"
@@ -421,12 +422,8 @@ static int set_gres_flags(const struct cli_given *g, struct mu_arena *arena, Mu_
 static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
 {
 	switch (g->option->id) {
-	case OPT_nodes: {
-		int rc = cli_spec_range("--nodes", g->value, &spec->nodes_min, &spec->nodes_max, err);
-
-		spec->has_nodes_min = spec->has_nodes_max = rc == 0;
-		return rc;
-	}
+	case OPT_nodes:
+		return cli_node_counts_set(g->value, arena, spec, err);
 	case OPT_exclusive:
 		return set_exclusive(g, arena, spec, err);
 	case OPT_extra_node_info:
@@ -836,6 +833,7 @@ void cli_spec_fit_nodes(const struct cli *c, Mu__JobSpec *spec)
 		cli_warning(c, "can't run %u processes on %u nodes, setting nnodes to %u", spec->ntasks,
 		spec->nodes_min, spec->ntasks);
 	spec->nodes_min = spec->nodes_max = spec->ntasks;
+	spec->node_counts = NULL;
 }
 
 void cli_spec_drop_ntasks_per_node(const struct cli *c, Mu__JobSpec *spec)
@@ -911,6 +909,9 @@ int cli_spec_job(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, 
 	char **names;
 	size_t count = 0;
 
+	if (is_arbitrary(args) && !spec->nodes_required)
+		return mu_fail(err, MU_EINVAL,
+			       "--distribution=arbitrary needs SLURM_HOSTFILE or --nodelist with a host for each task");
 	remove_repeated_nodes(&c->arena, spec);
 	if (c->command == MU_SBATCH) {
 		replace_none(&spec->std_in);

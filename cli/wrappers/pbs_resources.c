@@ -208,7 +208,8 @@ void pbs_resources_finish(struct wrapper_job *job, const struct pbs_resources *r
 
 	if (nodes->count) {
 		wrapper_add(job, "--nodes=%" PRId64, nodes->count);
-		wrapper_add(job, "--ntasks=%" PRId64, nodes->count * tasks_per_node);
+		if (cpus <= tasks_per_node || cpus % tasks_per_node == 0) /* Else it would limit --mincpus. */
+			wrapper_add(job, "--ntasks=%" PRId64, nodes->count * tasks_per_node);
 		wrapper_add(job, "--ntasks-per-node=%" PRId64, tasks_per_node);
 	} else if (r->tasks) {
 		wrapper_add(job, "--ntasks=%" PRId64, r->tasks);

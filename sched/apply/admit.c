@@ -10,6 +10,7 @@
 #include "proto/schema/fields.h"
 #include "proto/value/spank_env.h"
 #include "sched/apply/admit.h"
+#include "sched/apply/admit_request.h"
 #include "sched/fault/abandoned.h"
 #include "sched/node/transition.h"
 #include "sched/policy/enroll.h"
@@ -118,6 +119,11 @@ static int admit_spank_env(const Mu__JobSpec *spec, struct mu_err *err)
 	return 0;
 }
 
+static const Mu__JobSpec *component_of(const Mu__Submitted *s, size_t index)
+{
+	return index ? s->component[index - 1] : s->spec;
+}
+
 static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
 	struct sch_want *want;
@@ -136,18 +142,24 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	int denied = admit_reboot(st, e->author, e->submitted->spec, err);
 	for (size_t i = 0; i < e->submitted->n_component && !denied; i++)
 		denied = admit_reboot(st, e->author, e->submitted->component[i], err);
-	for (size_t i = 0; i <= e->submitted->n_component && !denied; i++)
-		denied = admit_spank_env(i ? e->submitted->component[i - 1] : e->submitted->spec, err);
+	for (size_t i = 0; i <= e->submitted->n_component && !denied; i++) {
+		const Mu__JobSpec *spec = component_of(e->submitted, i);
+		denied = admit_spank_env(spec, err);
+		if (!denied)
+			denied = sch__admit_node_counts(st, spec, err);
+	}
 	if (denied)
 		return denied;
 	const char *qos = e->submitted->spec->qos;
 	for (size_t i = 0; e->submitted->n_component && i <= e->submitted->n_component; i++)
-		if (sch__names_several_qos(st, i ? e->submitted->component[i - 1] : e->submitted->spec))
+		if (sch__names_several_qos(st, component_of(e->submitted, i)))
 			return mu_fail(err, MU_EQOS, "%s: give each component of a heterogeneous job one QOS",
 				       mu_strerror(MU_EQOS));
 	if (qos && *qos && !sch__qos(st, qos) && !sch__names_several_qos(st, e->submitted->spec))
 		return sch__refuse(err, MU_EQOS);
 	int rc = sch__submission_check(st, e->submitted, e->author, &arena, &want, err);
+	for (size_t i = 0; i <= e->submitted->n_component && !rc && !e->submitted->moved; i++)
+		rc = sch__admit_request(st, component_of(e->submitted, i), &want[i], &arena, err);
 	mu_arena_free(&arena);
 	return rc;
 }
@@ -322,6 +334,8 @@ static int admit_update(const struct sch_state *st, Mu__Event *e, struct mu_err 
 		return sch__refuse(err, MU_EPERM);
 	if (u->spec && u->spec->reboot)
 		return mu_fail(err, MU_EINVAL, "A reboot can be requested only when the job is submitted");
+	if (u->spec && sch__admit_node_counts(st, u->spec, err))
+		return err->code;
 	if (u->spec)
 		fold_names(st, u->spec);
 	if (u->spec && (u->spec->has_nodes_min || (u->spec->nodes_required && *u->spec->nodes_required)))

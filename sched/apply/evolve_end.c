@@ -1,6 +1,7 @@
 /* sched/apply/evolve_end.c: applies AttemptEnded. It checks the basis of the leader's outcome (sched/job/run_outcome.h),
  * and stores that outcome with its verdicts on nodes (sched/fault/verdict.h). */
 #include "proto/base/min_max.h"
+#include "proto/value/prolog_status.h"
 #include "sched/fault/node_loss.h"
 #include "sched/fault/node_verdict.h"
 #include "sched/fault/released/adopt.h"
@@ -181,6 +182,12 @@ static void launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 	if (end.requeue && (!facts.unstarted || end.cause == SCH_END_PROLOG_HELD))
 		j->run->system_requeues++;
 	j->run->recovery.unlaunched = true;
+	if (end.cause == SCH_END_PROLOG_NO_REQUEUE && sch__since(ev->st, SCH_LEVEL_PROLOG_STATUS)) {
+		j->run->exit_code = 0;
+		j->run->exit_signal = MU_PROLOG_STATUS_SIGNAL;
+		j->has_canceller = true;
+		j->cancelled_by = 0;
+	}
 	sch__job_ending_as(ev, j, end);
 }
 

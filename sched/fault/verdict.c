@@ -234,10 +234,11 @@ static enum sch_end_cause prolog_cause(const struct inquiry *q, bool is_drained)
 	struct sch_end_facts facts = sch__end_facts(q->st, q->job);
 	bool may_be_held = facts.allowed || mu_conf_PrologFlags_ForceRequeueOnFail(sch__conf(q->st));
 
+	if (!facts.batch)
+		return SCH_END_PROLOG_NO_REQUEUE;
 	if (!is_drained)
 		return SCH_END_PROLOG_REQUEUED;
-	return facts.batch && facts.prolog_holds && !may_be_held ? SCH_END_PROLOG_NO_REQUEUE
-								 : SCH_END_PROLOG_HELD;
+	return facts.prolog_holds && !may_be_held ? SCH_END_PROLOG_NO_REQUEUE : SCH_END_PROLOG_HELD;
 }
 
 static enum sch_end_cause launch_cause(const struct inquiry *q, bool is_drained)

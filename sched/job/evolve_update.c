@@ -371,6 +371,8 @@ static void merge(struct sch_ev *ev, struct change *c, const Mu__JobSpec *old)
 		merge_hints(ev, &given, old);
 	if (given.has_mem_node_mib || given.has_mem_cpu_mib) /* One kind of memory takes the other's place. */
 		c->merged->has_mem_node_mib = c->merged->has_mem_cpu_mib = c->merged->has_mem_gpu_mib = 0;
+	if (given.has_nodes_min) /* A range replaces a list of counts. */
+		c->merged->node_counts = NULL;
 	sch__merge(&c->merged->base, &given.base);
 }
 

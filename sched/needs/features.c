@@ -203,3 +203,25 @@ bool sch__features_name_inactive(const char *expr, const struct sch_node *n)
 	}
 	return false;
 }
+
+static bool has_name(const char *expr, const char *name, size_t len)
+{
+	for (const char *p = expr + strspn(expr, SEPARATORS); *p; p += strspn(p, SEPARATORS)) {
+		size_t word_len = strcspn(p, SEPARATORS);
+		if (word_len == len && memcmp(p, name, len) == 0)
+			return true;
+		p += word_len;
+	}
+	return false;
+}
+
+bool sch__features_are_named(const char *expr, const char *other)
+{
+	for (const char *p = expr + strspn(expr, SEPARATORS); *p; p += strspn(p, SEPARATORS)) {
+		size_t len = strcspn(p, SEPARATORS);
+		if (!other || !has_name(other, p, len))
+			return false;
+		p += len;
+	}
+	return true;
+}

@@ -41,6 +41,7 @@ static void set_numbers(const Mu__JobSpec *given, const struct sch_want *w, stru
 	ret->tasks_per_core = spec->ntasks_per_core;
 	ret->tasks_per_gpu = spec->ntasks_per_gpu;
 	ret->mincpus = spec->mincpus;
+	ret->mincpus_selects = spec->mincpus && spec->has_ntasks && !spec->total_cpus;
 	ret->sockets = spec->sockets_per_node;
 	ret->cores = spec->cores_per_socket;
 	ret->threads = spec->threads_per_core;
@@ -135,6 +136,7 @@ static void set_texts(struct sch_state *st, struct mu_arena *arena, const Mu__Jo
 	s->features = copy_text(st, arena, spec->features);
 	s->prefer = copy_text(st, arena, spec->prefer);
 	s->batch = copy_text(st, arena, spec->batch_features);
+	s->node_counts = copy_text(st, arena, spec->node_counts);
 	s->required = copy_text(st, arena, spec->nodes_required);
 	s->excluded = copy_text(st, arena, spec->nodes_excluded);
 	if (s->features)
@@ -180,6 +182,7 @@ static void make_key(const Mu__JobSpec *spec, const struct sch_shape *numbers, s
 	add_text(&buf, spec->batch_features);
 	add_text(&buf, spec->nodes_required);
 	add_text(&buf, spec->nodes_excluded);
+	add_text(&buf, spec->node_counts);
 	if (spec->n_gres_total)
 		add_gres(&buf, spec->gres_total, spec->n_gres_total);
 	mu_hash_bytes(buf.data, buf.len, ret);
@@ -298,6 +301,7 @@ void sch__shape_drop(struct sch_state *st, struct sch_shape **s)
 	sch__str_drop(st, &old->features);
 	sch__str_drop(st, &old->prefer);
 	sch__str_drop(st, &old->batch);
+	sch__str_drop(st, &old->node_counts);
 	sch__str_drop(st, &old->required);
 	sch__str_drop(st, &old->excluded);
 	sch__free(st, old, sizeof(*old));

@@ -187,7 +187,12 @@ static bool may_lead(const struct search *c, const struct sch_node *n)
 	return sch__features_match(c->need->shape->batch->text, n, SCH_ANY_CHOICE);
 }
 
-/* One of the nodes must be fit to run the script. */
+/* In earlier feature versions, one of the nodes must have the features of --batch. */
+static bool needs_leader(const struct sch_need *need)
+{
+	return need->shape->batch && !sch__need_since(need, SCH_LEVEL_BATCH_FALLBACK);
+}
+
 static bool take_leader(struct search *c)
 {
 	for (uint32_t i = 0; i < c->fixed; i++)
@@ -202,7 +207,7 @@ static bool take_leader(struct search *c)
 	return false;
 }
 
-/* The script runs on the first. */
+/* The script runs on the first. False if no node has the features of --batch. */
 static bool put_leader_first(struct search *c)
 {
 	uint32_t i = 0;
@@ -648,7 +653,7 @@ static bool fill(struct search *c, uint32_t *hint)
 		return neighbours(c);
 	if (!take_required(c) || c->count > c->goal.max)
 		return false;
-	if (s->batch && (!take_leader(c) || c->count > c->goal.max))
+	if (needs_leader(c->need) && (!take_leader(c) || c->count > c->goal.max))
 		return false;
 	if (c->constrained && s->feature_kind.groups &&
 	    (!take_groups(c, s->features->text, &s->feature_kind) || c->count > c->goal.max))
@@ -684,9 +689,11 @@ static bool fill(struct search *c, uint32_t *hint)
 /* Returns the number of nodes, or 0. */
 static uint32_t search_once(struct search *c, uint32_t *hint)
 {
-	bool found = fill(c, hint) && deal_out(c) && (!c->need->shape->batch || put_leader_first(c));
-
-	return found ? c->count : 0;
+	if (!fill(c, hint) || !deal_out(c))
+		return 0;
+	if (c->need->shape->batch && !put_leader_first(c) && needs_leader(c->need))
+		return 0;
+	return c->count;
 }
 
 /* ARG is a search that has not begun. */
@@ -717,6 +724,36 @@ static uint32_t search_by_weight(struct search *fresh, uint32_t *hint)
 					    .arg = fresh};
 
 	return sch__choose_lightest(&lighter, count);
+}
+
+/* On exactly COUNT nodes, if the goal of FRESH allows so many. */
+static uint32_t search_exactly(const struct search *fresh, uint32_t count)
+{
+	struct search c = *fresh;
+
+	if (count < c.goal.min || count > c.goal.max)
+		return 0;
+	c.goal.min = c.goal.want = c.goal.max = count;
+	return search_by_weight(&c, NULL);
+}
+
+/* --nodes can list counts. The search within their range gives the most nodes that the job can have, or the fewest that
+ * it needs. If that number is not listed, only the listed ones next to it need a try. */
+static uint32_t search_listed(struct search *fresh, uint32_t *hint)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits listed = {0};
+	const struct sch_str *counts = fresh->need->shape->node_counts;
+	uint32_t count = search_by_weight(fresh, hint), below = 0;
+
+	if (!count || !counts || mu_bits_parse(&listed, counts->text, MU_LISTED_NODES_MAX) || mu_bits_test(&listed, count))
+		return count;
+	for (uint32_t n = mu_bits_next(&listed, 0); n < count; n = mu_bits_next(&listed, n + 1))
+		below = n;
+	if (search_exactly(fresh, below))
+		return below;
+	uint32_t above = mu_bits_next(&listed, count);
+
+	return above == UINT32_MAX ? 0 : search_exactly(fresh, above);
 }
 
 /* The candidates that have the CHOICE-th of the features of which all nodes must have the same. */
@@ -768,7 +805,7 @@ static uint32_t search_among(const struct sch_need *need, const struct sch_overl
 		}
 		if (k < each)
 			prefer(&c, &some);
-		count = search_by_weight(&c, choices || s->prefer ? NULL : hint);
+		count = search_listed(&c, choices || s->prefer ? NULL : hint);
 		mu_bits_free(&some);
 	}
 	for (uint32_t i = 0; i < count && need->tasks_per_gpu && s->job_gpus; i++)
@@ -959,7 +996,7 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 	bool blocks = need->segment || (need->by_blocks && goal_of(need).max > 1);
 	bool listed = sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && s->arbitrary;
 	bool kinds = (s->features && s->feature_kind.groups) || s->gpu_type_count || prefer_replaces_constraint(need) ||
-		     s->total_count || (s->batch && sch__need_since(need, SCH_LEVEL_NEVER_RUNS));
+		     s->total_count || s->node_counts || (needs_leader(need) && sch__need_since(need, SCH_LEVEL_NEVER_RUNS));
 	if (!s->contiguous && !need->topology->islands && !blocks && !listed && !kinds)
 		return 0;
 	struct sch_pick *pick = calloc(st->node_count + 1, sizeof(pick[0]));

@@ -193,7 +193,7 @@ void sch__shares_choose(const struct sch_need *need, const struct sch_pick *pick
 	choice_init(&c, need, n, r);
 	if (take_requested(&c, pick->tasks) < pick->tasks)
 		choice_init(&c, need, n, r);
-	for (uint32_t gpu = 0; need->exclusive && gpu < n->sharing->gpu_count; gpu++)
+	for (uint32_t gpu = 0; need->takes_all && gpu < n->sharing->gpu_count; gpu++)
 		take(&c, gpu, available(&c, NULL, gpu));
 	memcpy(ret_by_gpu, c.by_gpu, n->sharing->gpu_count * sizeof(c.by_gpu[0]));
 	for (size_t e = 0; e < n->row->n_gres; e++)

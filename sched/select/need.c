@@ -48,7 +48,7 @@ static void need_gpus(struct sch_need *ret)
 	if (ret->node_gpus || (uint64_t)s->job_gpus * s->tasks_per_gpu == s->ntasks)
 		ret->tasks_per_gpu = s->tasks_per_gpu;
 	ret->socket_gpus =
-	    sch__need_since(ret, SCH_LEVEL_ALLOCATIONS) && !ret->exclusive ? s->socket_gpus : 0;
+	    sch__need_since(ret, SCH_LEVEL_ALLOCATIONS) && !ret->takes_all ? s->socket_gpus : 0;
 }
 
 void sch__need_amounts(const struct sch_resolved *resolved, struct sch_need *need)
@@ -104,6 +104,7 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 	ret->share = ret->share_full = sch__share_most(p, shape);
 	bool whole = shape->exclusive || st->config.linear;
 	ret->exclusive = (whole && ret->share == 1) || sch__part_is_exclusive(p);
+	ret->takes_all = ret->exclusive || (shape->exclusive && sch__since(st, SCH_LEVEL_SHARED_WHOLE_NODES));
 	ret->tasks_per_core = shape->tasks_per_core ? shape->tasks_per_core : st->config.one_task_per_core;
 	ret->needs_all_cpus = (shape->exclusive || ret->exclusive) && !st->config.linear &&
 			      sch__since(st, SCH_LEVEL_EXCLUSIVE_CPU_LIMIT);
@@ -114,7 +115,7 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 	sch__need_amounts(&resolved, ret);
 	ret->level = st->cluster->level;
 	ret->cyclic =
-	    sch__need_since(ret, SCH_LEVEL_ALLOCATIONS) && !ret->exclusive && alternates_sockets(st, ret);
+	    sch__need_since(ret, SCH_LEVEL_ALLOCATIONS) && !ret->takes_all && alternates_sockets(st, ret);
 	need_gpus(ret);
 	sch__shares_need(st, ret);
 	ret->topology = sch__topology(st, p);

@@ -34,7 +34,7 @@ static inline uint32_t cpus_per_core(const struct sch_need *need, const struct s
 /* Whether a task keeps other tasks off the further threads of its cores. */
 static inline bool has_cores_alone(const struct sch_need *need)
 {
-	return need->tasks_per_core == 1 && need->by_core && !need->shape->overcommit && !need->exclusive &&
+	return need->tasks_per_core == 1 && need->by_core && !need->shape->overcommit && !need->takes_all &&
 	       sch__need_since(need, SCH_LEVEL_CPUS_BY_CORE);
 }
 
@@ -64,9 +64,12 @@ static inline uint32_t cpus_of_gpu(const struct sch_need *need, const struct sch
 	return need->cpus_per_gpu * threads_per_cpu(need, n, gpus * need->cpus_per_gpu);
 }
 
+/* The CPUs that --mincpus gives the job on N. */
 static inline uint32_t min_cpus(const struct sch_need *need, const struct sch_node *n)
 {
 	const struct sch_shape *s = need->shape;
+	if (s->mincpus_selects && sch__need_since(need, SCH_LEVEL_MINCPUS_SELECTS))
+		return 0;
 	return s->mincpus && s->ntasks <= s->nodes_min ? s->mincpus * threads_per_cpu(need, n, s->mincpus)
 						       : s->mincpus;
 }

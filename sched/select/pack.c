@@ -356,7 +356,7 @@ bool sch__pack(const struct sch_packing *request, struct sch_pick *pick, uint32_
 	if (!s.option)
 		abort();
 	divide(&s, first, &used, &idle);
-	s.looks_left = request->need->exclusive ? 0 : s.cap;
+	s.looks_left = request->need->takes_all ? 0 : s.cap;
 	collect(&s, &used, from, s.cap);
 	s.looks_left = 2 * s.cap;
 	if (count == 1 && t->switch_count)

@@ -258,7 +258,7 @@ static uint64_t mem_tasks(const struct sch_need *need, const struct sch_node *n,
 			  uint64_t tasks)
 {
 	uint64_t cores = cpus / cpus_per_core(need, n);
-	if (need->exclusive && need->by_core)
+	if (need->takes_all && need->by_core)
 		return cores >= cpus_given(need, n) / n->tpc ? UINT64_MAX : 0;
 	if (cpus < min_cpus(need, n))
 		return 0;
@@ -284,7 +284,7 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 		bool may_have_all = used == 0 && (!need->max_mem_node || end <= need->max_mem_node);
 		tasks = (mib ? mib <= left : may_have_all) ? tasks : 0;
 	} else if (need->mem_kind == SCH_MEM_GPU && sch__need_since(need, SCH_LEVEL_ALLOCATIONS) &&
-		   need->exclusive) {
+		   need->takes_all) {
 		tasks = exclusive_gpu_mem(need, n) <= left ? tasks : 0;
 	} else if (need->mem_kind == SCH_MEM_GPU && mib) {
 		gpus = left / mib;
@@ -299,11 +299,11 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 		if (need->by_core || need->by_socket)
 			cpus = cpus / sch__step_of(need, n) * (sch__step_of(need, n) / n->tpc) *
 			       cpus_per_core(need, n);
-		tasks = need->exclusive ? (cpus >= cpus_given(need, n) ? tasks : 0) : cpus / task_cpus(need, n);
+		tasks = need->takes_all ? (cpus >= cpus_given(need, n) ? tasks : 0) : cpus / task_cpus(need, n);
 		if (need->shape->overcommit && tasks)
 			tasks = UINT64_MAX;
 		tasks = mem_tasks(need, n, cpus, tasks);
-		if (need->cpus_per_gpu && !need->exclusive)
+		if (need->cpus_per_gpu && !need->takes_all)
 			gpus = cpus / cpus_of_gpu(need, n);
 		if (need->node_gpus > gpus)
 			tasks = 0;
@@ -323,7 +323,7 @@ static uint64_t units_of(const struct sch_need *need, const struct sch_pick *pic
 	uint64_t gpu_cpus = gpus_on(need, pick) * cpus_of_gpu(need, pick->node);
 	uint64_t least = least_cpus(need, pick->node), units = cpus < least ? least : cpus;
 	units = units < gpu_cpus ? gpu_cpus : units;
-	if (need->exclusive)
+	if (need->takes_all)
 		return UINT64_MAX;
 	if (!need->by_core && !need->by_socket)
 		return units;
@@ -425,7 +425,7 @@ static uint64_t cut_loaded(const struct sch_need *need, const struct sch_pick *p
 			 !need->shape->tasks_per_socket;
 	bool first = mu_bits_next(near, 0) != UINT32_MAX && !need->shape->anywhere &&
 		     (need->near || !spreads_tasks(need, n));
-	for (int pass = first ? 0 : 1; pass < (first && need->near && !need->exclusive ? 1 : 2); pass++) {
+	for (int pass = first ? 0 : 1; pass < (first && need->near && !need->takes_all ? 1 : 2); pass++) {
 		c.among = pass ? NULL : near;
 		/* A job gets equally many cores at each socket that has some of its GPUs. */
 		c.by_single_steps = need->shape->socket_spread == MU_SPREAD_FCYCLIC || c.among ||
@@ -597,7 +597,7 @@ static void share_gres(const struct sch_need *need, const struct sch_pick *pick,
 		share_one(need, &whole, pick->gpus, n, r, taken);
 	for (uint32_t i = 0; i < s->total_count; i++)
 		share_one(need, &s->total[i], pick->total[i], n, r, taken);
-	for (size_t g = 0; need->exclusive && g < n->row->n_gres; g++)
+	for (size_t g = 0; need->takes_all && g < n->row->n_gres; g++)
 		taken[g] = need->gpu_shares.enforced && sch__is_gpu_share(n, (uint32_t)g)
 			       ? 0
 			       : n->row->gres[g]->count - sch__drained_of_entry(n, g);
@@ -638,7 +638,7 @@ static void cut_gres(const struct sch_need *need, const struct sch_pick *pick, c
 static void keep_near(const struct sch_need *need, const struct sch_room *r, struct sch_pick *p)
 {
 	const struct sch_node *n = p->node;
-	bool known = mu_bits_count(&r->cpu) == r->cpus && !need->exclusive;
+	bool known = mu_bits_count(&r->cpu) == r->cpus && !need->takes_all;
 	for (uint32_t round = 0; known && p->tasks && round < SCH_GRES_PER_NODE; round++) {
 		struct mu_arena own = {0};
 		Mu__AllocNode row = MU__ALLOC_NODE__INIT;
@@ -663,7 +663,7 @@ uint64_t sch__use_mem(const struct sch_need *need, const struct sch_pick *pick, 
 	if (need->mem_kind == SCH_MEM_NODE)
 		return need->mem_mib ? need->mem_mib : mem_end(pick->node);
 	if (need->mem_kind == SCH_MEM_GPU)
-		return sch__need_since(need, SCH_LEVEL_ALLOCATIONS) && need->exclusive
+		return sch__need_since(need, SCH_LEVEL_ALLOCATIONS) && need->takes_all
 			   ? exclusive_gpu_mem(need, pick->node)
 			   : need->mem_mib * gpus_on(need, pick);
 	return need->mem_kind == SCH_MEM_CPU ? need->mem_mib * usable_cpus(need, pick->node, cpus) : 0;
@@ -737,7 +737,7 @@ static Mu__AllocNode *cut(const struct sch_need *need, const struct sch_pick *pi
 	cut_cpus(need, pick, r, &near, &cpu);
 	row->cpu_list = sch__index_list(&cpu, arena);
 	SCH_SET(row, cpus, mu_bits_count(&cpu));
-	if (need->charges_threads && !need->exclusive)
+	if (need->charges_threads && !need->takes_all)
 		SCH_SET(row, idle_cpus, row->cpus - (uint32_t)usable_cpus(need, pick->node, row->cpus));
 	SCH_SET(row, tasks, pick->tasks);
 	SCH_SET(row, mem_mib, sch__use_mem(need, pick, row->cpus));
@@ -869,15 +869,17 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 {
 	const struct sch_shape *s = need->shape;
 	struct sch_pick p = {.node = n};
-	if (r->exclusive || (need->exclusive && (r->jobs || devices_held(n, r))))
+	if (r->exclusive || (need->exclusive && r->jobs) || (need->takes_all && devices_held(n, r)))
 		return p;
 	uint32_t cpus = cpus_free(need, n, r), end = cpus_given(need, n), each = task_cpus(need, n);
 	p.idle = end > r->cpus ? end - r->cpus : 0;
+	if (need->takes_all && !need->exclusive && r->cpus)
+		return p; /* As many jobs as may share them have some of the CPUs. */
 	if (need->needs_all_cpus && end > need->cpu_cap)
 		return p;
 	if (need->needs_all_cpus && s->by_partition && need->cpus_per_gpu && all_gpus(n) * need->cpus_per_gpu > end)
 		return p; /* It gets all GPUs, and needs the CPUs of each. */
-	if (cpus == 0 || cpus < least_cpus(need, n) || cpus < each || !gres_fits(need, n, r) ||
+	if (cpus == 0 || cpus < MU_MAX(least_cpus(need, n), s->mincpus) || cpus < each || !gres_fits(need, n, r) ||
 	    (uint64_t)need->node_gpus * cpus_of_gpu(need, n) > cpus)
 		return p;
 	uint32_t tasks = cpus / each;

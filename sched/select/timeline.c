@@ -465,7 +465,7 @@ bool sch__has_choice_of_devices(const struct sch_need *need, const struct sch_no
 
 	if (s->ask_count || s->task_ask_count || s->job_gpus || s->total_count)
 		return n->sharing || n->row->n_gres > 1;
-	return n->sharing && need->exclusive;
+	return n->sharing && need->takes_all;
 }
 
 static bool same_use(const struct sch_pick *a, const struct sch_pick *b)

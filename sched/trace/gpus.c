@@ -52,7 +52,7 @@ static struct sch_fact explain_whole_gpus(struct sch_cycle *c, const struct sch_
 			fact.cause =
 			    sch__units_advantage(n, room, entry, got->n_index, sch__use_cpus(need, pick));
 	}
-	if (mu_bits_count(&unused) == got->n_index || need->exclusive)
+	if (mu_bits_count(&unused) == got->n_index || need->takes_all)
 		fact.cause = TRACE_GPUS_ALL_FREE;
 	else if (need->socket_gpus)
 		fact.cause = TRACE_GPUS_PER_SOCKET;

@@ -161,7 +161,7 @@ def test_wishes(t):
 
     job, row = ran("--prefer=fast", "-n1", "--wrap", "true")
     equal((row["NodeList"], row["Prefer"]), ("n2", "fast"), "the node preferred")
-    job, row = ran("-N2", "-n2", "--batch=fast", "-o", "lead-%j", "--wrap", "echo script on $SLURMD_NODENAME; srun -l sh -c 'echo $SLURMD_NODENAME'")
+    job, row = ran("-N2", "-n2", "-C", "fast*1", "--batch=fast", "-o", "lead-%j", "--wrap", "echo script on $SLURMD_NODENAME; srun -l sh -c 'echo $SLURMD_NODENAME'")
     equal((row["BatchHost"], row["JobState"]), ("n2", "COMPLETED"), "the node of the script")
     lines = sorted(c.read("lead-%d" % job).splitlines())
     equal(lines[-1], "script on n2", "where the script ran")

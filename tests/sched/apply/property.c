@@ -257,8 +257,10 @@ static void random_shape(struct world *w, Mu__JobSpec *s)
 	SET(s, use_min_nodes, chance(w, 6));
 	if (chance(w, 10))
 		s->prefer = (char *)(chance(w, 50) ? "f0" : "f1");
-	if (chance(w, 6))
+	if (chance(w, 6)) {
 		s->batch_features = (char *)(chance(w, 50) ? "f0" : "f1");
+		s->features = (char *)"f0|f1";
+	}
 	if (chance(w, 6))
 		SET(s, core_spec, below(w, 3));
 	SET(s, near_gpus, chance(w, 10));

@@ -107,6 +107,10 @@ static bool set_nodes(struct story *s, Mu__JobSpec *j, const char *v)
 	char *end;
 	SET(j, nodes_min, strtoul(v, &end, 10));
 	SET(j, nodes_max, *end == '-' ? strtoul(end + 1, NULL, 10) : j->nodes_min);
+	if (*end == ',') { /* single counts, in rising order */
+		j->node_counts = mu_arena_strdup(&s->arena, v);
+		j->nodes_max = (uint32_t)strtoul(strrchr(v, ',') + 1, NULL, 10);
+	}
 	return true;
 }
 
