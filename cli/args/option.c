@@ -11,6 +11,7 @@
 #include "cli/args/help.h"
 #include "cli/args/list_value.h"
 #include "cli/args/settings.h"
+#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/cli.h"
@@ -19,6 +20,7 @@
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "proto/config/keys.h"
 #include "proto/schema/fields.h"
 #include "proto/value/array.h"
 #include "proto/value/depend.h"
@@ -472,8 +474,22 @@ static unsigned count_verbose(const struct cli_args *args)
 	return n;
 }
 
+/* The cluster's GresTypes. False if it does not answer. */
+static bool list_gres_types(struct cli *c)
+{
+	const Mu__Config *config = NULL;
+	struct mu_err ignored = {0};
+
+	if (cli_conf_load(c, &ignored) || cli_config_in_force(c, &config, &ignored))
+		return false;
+	(void)fputs("Valid gres options are:\n", c->out);
+	for (char *rest = mu_arena_strdup(&c->arena, mu_conf_GresTypes(config)); rest && *rest;)
+		(void)fprintf(c->out, "%s[[:type]:count]\n", strsep(&rest, ","));
+	return true;
+}
+
 /* Answers --gres=help and its like. */
-static bool explain_value(const struct cli *c, const struct cli_args *args)
+static bool explain_value(struct cli *c, const struct cli_args *args)
 {
 	static const int options[] = {OPT_cpu_bind, OPT_gres, OPT_hint, OPT_mem_bind};
 
@@ -481,7 +497,8 @@ static bool explain_value(const struct cli *c, const struct cli_args *args)
 		const char *value = cli_args_value(args, options[i]);
 
 		if (value && strcasecmp(value, "help") == 0) {
-			cli_help_option(&mu_options[options[i]], c->out);
+			if (options[i] != OPT_gres || !list_gres_types(c))
+				cli_help_option(&mu_options[options[i]], c->out);
 			return true;
 		}
 	}

@@ -325,13 +325,13 @@ bool cli_session_finish(struct cli_session *s, uint8_t kind, struct mu_view mess
 	return true;
 }
 
-static bool tell_controllers(struct cli *c, Mu__ResultReported *result)
+bool cli_session_report(struct cli *c, Mu__ResultReported *result)
 {
 	Mu__Event event = MU__EVENT__INIT;
 	struct mu_err err = {0};
 
 	result->has_waited_usec = true;
-	result->waited_usec = (cli_mono_msec() - first_result_msec) * 1000;
+	result->waited_usec = first_result_msec ? (cli_mono_msec() - first_result_msec) * 1000 : 0;
 	event.kind_case = MU__EVENT__KIND_RESULT_REPORTED;
 	event.result_reported = result;
 	return cli_ask_done(c, cli_event_request(c, &event), NULL, &err) == 0;
@@ -359,7 +359,7 @@ bool cli_session_await(struct cli *c, struct cli_session *s, Mu__ResultReported 
 	for (bool told = c->quiet; !is_readable(stop_fd, 0) && cli_mono_msec() < until_msec; told = true) {
 		if (wait_until_over(s, stop_fd, JOB_CHECK_MSEC) || job_has_ended(c, s->job.job) || s->is_over)
 			return true;
-		if (result->attempt && tell_controllers(c, result))
+		if (result->attempt && cli_session_report(c, result))
 			return true;
 		if (!told)
 			cli_say(c, "Waiting for the agent on %s to record the result", s->node);

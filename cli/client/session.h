@@ -30,6 +30,8 @@ bool cli_session_finish(struct cli_session *s, uint8_t kind, struct mu_view mess
 /* ATTEMPT is that of the grant. If it is 0, only the agent can take the result. */
 Mu__ResultReported cli_session_result(uint32_t job, uint32_t attempt, int exit_code, int exit_signal,
 				      uint32_t cause);
+/* Gives RESULT to the controllers. Returns whether they have taken it. */
+bool cli_session_report(struct cli *c, Mu__ResultReported *result);
 /* Goes on waiting after cli_session_finish, and offers RESULT to the controllers instead. True once they or the agent have
  * it, or the job has ended. False if STOP_FD becomes readable, or after a quarter of an hour. */
 bool cli_session_await(struct cli *c, struct cli_session *s, Mu__ResultReported *result, int stop_fd);

@@ -231,8 +231,13 @@ static int compare_lines(const void *va, const void *vb)
 	}
 	if (a->family != b->family)
 		return a->family < b->family ? -1 : 1;
-	if (q->ids == 1 && !q->by_task && !q->id->has_task && (a->job == q->id->job) != (b->job == q->id->job))
+	/* As in Slurm, one array is listed with the record of its own ID first, and then the newest. */
+	bool lists_one_job = q->ids == 1 && !q->by_task && !q->id->has_task;
+
+	if (lists_one_job && (a->job == q->id->job) != (b->job == q->id->job))
 		return a->job == q->id->job ? -1 : 1;
+	if (lists_one_job && a->task != b->task && a->job != b->job)
+		return a->job > b->job ? -1 : 1;
 	if (a->task != b->task)
 		return a->task < b->task ? -1 : 1;
 	if (a->job != b->job)

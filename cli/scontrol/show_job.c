@@ -150,6 +150,17 @@ static int unknown_job(const struct scontrol *s)
 	return 1;
 }
 
+/* Slurm's order of the tasks of one array. ROWS are in the order of their IDs. */
+static void put_newest_first(Mu__JobRow **rows, size_t count)
+{
+	for (size_t i = 0; i < count / 2; i++) {
+		Mu__JobRow *older = rows[i];
+
+		rows[i] = rows[count - 1 - i];
+		rows[count - 1 - i] = older;
+	}
+}
+
 /* One task of an array has the array's ID. Its script reads the first record, which must be its own. */
 static void put_own_record_first(const struct cli_job_id *id, Mu__JobRow **rows, size_t count)
 {
@@ -190,6 +201,8 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 		return 1;
 	}
 	scontrol_say_loaded(s, n);
+	if (ids == 1 && n && rows[0]->array_job)
+		put_newest_first(rows, n);
 	if (ids == 1)
 		put_own_record_first(id, rows, n);
 	if (s->json)

@@ -75,15 +75,8 @@ static bool has_whole_job(const struct cli_args *args)
 	return is_launcher(args) || cli_args_has(args, OPT_whole);
 }
 
-/* No job sets SLURM_STEP_GRES or SLURM_GRES, so they are the user's default for the --gres of a step. */
-static int default_step_gres(struct cli_args *args, struct mu_arena *arena, struct mu_err *err)
+static int add_gres_option(struct cli_args *args, const char *gres, struct mu_arena *arena, struct mu_err *err)
 {
-	const char *gres = getenv("SLURM_STEP_GRES");
-
-	if (!gres || !*gres)
-		gres = cli_args_value(args, OPT_gres);
-	if (!gres || !*gres || srun_asks_for_devices(args) || is_launcher(args))
-		return 0;
 	char *word = mu_arena_printf(arena, "--gres=%s", gres);
 	struct cli_args option = {0};
 	int rc = cli_args_words(&option, MU_SRUN, CLI_LINE, &word, 1, false, arena, err);
@@ -93,6 +86,31 @@ static int default_step_gres(struct cli_args *args, struct mu_arena *arena, stru
 	return rc;
 }
 
+/* No job sets SLURM_STEP_GRES or SLURM_GRES, so they are the user's default for the --gres of a step. */
+static int default_step_gres(struct cli_args *args, struct mu_arena *arena, struct mu_err *err)
+{
+	const char *gres = getenv("SLURM_STEP_GRES");
+
+	if (!gres || !*gres)
+		gres = cli_args_value(args, OPT_gres);
+	if (!gres || !*gres || srun_asks_for_devices(args) || is_launcher(args))
+		return 0;
+	return add_gres_option(args, gres, arena, err);
+}
+
+/* SLURM_STEP_GRES also applies to the step of srun's own job, and replaces the devices in its SPEC. */
+static int own_step_gres(struct cli_args *args, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
+{
+	const char *gres = getenv("SLURM_STEP_GRES");
+
+	if (!gres || !*gres || cli_args_has(args, OPT_gres))
+		return 0;
+	spec->n_gres_task = 0;
+	if (mu_gres_parse(gres, arena, &spec->gres, &spec->n_gres, err))
+		return mu_wrap(err, "SLURM_STEP_GRES");
+	return add_gres_option(args, gres, arena, err);
+}
+
 /* SLURM_NTASKS is for all nodes of a job, and for as many tasks on each as that job said. */
 static bool recounts_tasks(const struct cli_args *args)
 {
@@ -100,26 +118,45 @@ static bool recounts_tasks(const struct cli_args *args)
 	       (cli_args_on_line(args, OPT_nodes) && cli_args_has(args, OPT_ntasks_per_node));
 }
 
+/* A job that puts CPUs or GPUs into SLURM_TRES_PER_TASK also sets a variable for each. Without those, it is the user's. */
+static bool has_own_tres_variable(const struct cli_args *args)
+{
+	const char *list = cli_args_value(args, OPT_tres_per_task);
+
+	if (!list || cli_args_has(args, OPT_cpus_per_task) || cli_args_has(args, OPT_gpus_per_task))
+		return false;
+	return strncmp(list, "cpu", strlen("cpu")) == 0 || strstr(list, "gres/gpu");
+}
+
+/* Whether a step takes OPTION from the environment. The nodes apply what else it inherits. */
+static bool takes_variable(const struct cli_args *args, const struct mu_option *option)
+{
+	bool has_tasks_of_job =
+	    !srun_asks_for_devices(args) && !cli_args_on_line(args, OPT_ntasks_per_gpu) && !has_whole_job(args);
+
+	switch (option->id) {
+	case OPT_ntasks:
+		return !recounts_tasks(args);
+	case OPT_gpus_per_task:
+		return has_tasks_of_job;
+	case OPT_tres_per_task:
+		return has_tasks_of_job && has_own_tres_variable(args);
+	default:
+		return option->from_job || cli_image_option(option);
+	}
+}
+
 /* Copies of ARGS keep the variables. */
 static void drop_job_variables(struct cli_args *args, struct mu_arena *arena)
 {
-	bool recount = recounts_tasks(args);
-	/* A step has the job's GPUs per task for its own tasks. */
-	bool share = !srun_asks_for_devices(args) && !cli_args_on_line(args, OPT_ntasks_per_gpu) && !has_whole_job(args);
-	size_t kept = 0;
+	const struct cli_args all = *args;
 
-	args->given = mu_arena_dup(arena, args->given, args->count * sizeof *args->given);
-	args->cap = args->count;
-	for (size_t i = 0; i < args->count; i++) {
-		const struct cli_given *g = &args->given[i];
-		bool stays = g->option->id == OPT_ntasks	  ? !recount
-			     : g->option->id == OPT_gpus_per_task ? share
-								  : g->option->from_job || cli_image_option(g->option);
-
-		if (g->level == CLI_LINE || stays)
-			args->given[kept++] = args->given[i];
-	}
-	args->count = kept;
+	args->given = mu_arena_dup(arena, all.given, all.count * sizeof *all.given);
+	args->cap = all.count;
+	args->count = 0;
+	for (size_t i = 0; i < all.count; i++)
+		if (all.given[i].level == CLI_LINE || takes_variable(&all, all.given[i].option))
+			args->given[args->count++] = all.given[i];
 }
 
 static const char *base_name(const char *path)
@@ -187,10 +224,26 @@ static int check_programs(struct srun *s, uint32_t tasks, struct mu_err *err)
 		return 0;
 	if (load_programs(s, &scratch, &prog, err))
 		return err->code;
+	if (mu_multiprog_check(&prog, tasks, err))
+		return mu_wrap(err, "Configuration file %s invalid", s->args->words[0]);
 	for (uint32_t t = 0; t < tasks; t++)
 		if (mu_multiprog_words(&prog, t, &scratch, &words, &count, err))
 			return mu_wrap(err, "Configuration file %s invalid", s->args->words[0]);
 	return 0;
+}
+
+/* The SLURM_DISTRIBUTION of a step that has none. As in Slurm, srun's own job has one only with a memory option. */
+static const char *default_distribution(const struct srun *s, const Mu__StepAsk *ask)
+{
+	const struct cli_args *args = s->args;
+	const Mu__JobSpec *job = s->own_job;
+
+	if (ask->distribution || has_whole_job(args) || (job && !job->has_mem_node_mib && !job->has_mem_cpu_mib))
+		return NULL;
+	bool counts_tasks = cli_args_has(args, OPT_ntasks) || cli_args_has(args, OPT_ntasks_per_node);
+	bool tasks_follow_cpus = cli_args_has(args, OPT_cpus_per_task) && !counts_tasks;
+
+	return ask->ntasks > ask->nodes || tasks_follow_cpus ? "block" : "cyclic";
 }
 
 static int fill_words(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
@@ -202,6 +255,12 @@ static int fill_words(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 	srun_site_export_levels(s->cli);
 	int rc = srun_inherit_environment(s->cli, s->args, env, err);
 
+	const char *distribution = default_distribution(s, ask);
+
+	if (srun_site_has_prolog(s)) /* As in Slurm, the tasks inherit it from the prolog. */
+		mu_buf_printf(env, "SLURM_SCRIPT_CONTEXT=prolog_srun%c", 0);
+	if (distribution)
+		mu_buf_printf(env, "SLURM_DISTRIBUTION=%s%c", distribution, 0);
 	cli_environment_limits(cli_propagate(s->args), env);
 	if (!rc && env->len > ENVIRONMENT_MAX)
 		rc = mu_fail(
@@ -909,6 +968,7 @@ static int run_alone(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
 	if (cli_spec_surroundings(s->cli, "srun", argc, argv, &job, &err))
 		return cli_report_refusal(s->cli, &job, err.code, err.text, false);
 	struct cli_part request = {*s->args, job};
+	struct cli_args step_args = *s->args;
 
 	if (!cli_choose_cluster(s->cli, &(Mu__SubmitAsk){.spec = &job}))
 		return cli_error_exit_code();
@@ -923,7 +983,11 @@ static int run_alone(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
 		s->own_job = mu_arena_dup(&s->cli->arena, spec, sizeof *spec);
 		cli_allocation_threads(s->cli, spec, a.job.row);
 		cli_step_of_allocation(spec, a.job.row);
-		rc = run_step(s, spec, argc, argv);
+		s->args = &step_args;
+		if (own_step_gres(&step_args, &s->cli->arena, spec, &err))
+			rc = cli_report_bad_options(s->cli, &err);
+		else
+			rc = run_step(s, spec, argc, argv);
 		srun_result_end_job(s, &a, rc);
 	}
 	if (!a.job.job)

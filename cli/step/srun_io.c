@@ -64,6 +64,7 @@ struct io {
 	bool killed_all; /* the tasks are reported together, when all have ended */
 	struct srun_pmi *pmi;
 	struct ended *task;
+	const struct ended *last_told; /* the failure that was reported last */
 	Mu__TaskFailure *first_failure;
 	bool knows_oom_victim; /* FIRST_FAILURE is it, whichever task exited first */
 	uint32_t tasks, tasks_over;
@@ -338,6 +339,18 @@ static void name_tasks(struct io *io, uint32_t first, struct mu_buf *out)
 	mu_buf_printf(out, "%s %s", count > 1 ? "tasks" : "task", (char *)list.data);
 }
 
+/* SLURM_SRUN_REDUCE_TASK_EXIT_MSG leaves out a line that would have the result of the one before. */
+static bool repeats_last_failure(struct io *io, const struct ended *e)
+{
+	const char *reduce = getenv("SLURM_SRUN_REDUCE_TASK_EXIT_MSG");
+	const struct ended *last = io->last_told;
+
+	io->last_told = e;
+	if (!last || !reduce || !strtol(reduce, NULL, 10))
+		return false;
+	return e->code == last->code && e->signal == last->signal && e->oom == last->oom;
+}
+
 /* Failures since the last call, those alike on one line. */
 static void tell_failures(struct io *io)
 {
@@ -348,6 +361,8 @@ static void tell_failures(struct io *io)
 		if (!e->known || e->told || (!e->code && !e->signal && !e->oom))
 			continue;
 		name_tasks(io, i, &names);
+		if (repeats_last_failure(io, e))
+			continue;
 		if (e->oom)
 			cli_error(io->cli, "%s: %s: Out Of Memory", e->node, (char *)names.data);
 		else if (e->signal)
@@ -368,17 +383,19 @@ static bool ran_out_of_memory(const struct io *io)
 
 static int exit_code(struct io *io)
 {
-	int highest = 0;
+	int highest = 0, highest_signal = 0;
 	bool killed = false, oom = ran_out_of_memory(io);
 
 	for (uint32_t i = 0; i < io->tasks; i++) {
 		const struct ended *e = &io->task[i];
-		int code = e->signal ? 128 + e->signal : e->code;
 
 		killed = killed || (!e->oom && (e->signal == SIGKILL || e->signal == SIGTERM));
-		if (code > highest)
-			io->srun->signal = e->signal;
-		highest = code > highest ? code : highest;
+		highest = e->code > highest ? e->code : highest;
+		highest_signal = e->signal > highest_signal ? e->signal : highest_signal;
+	}
+	if (highest_signal) { /* It prevails over any exit code. */
+		highest = 128 + highest_signal;
+		io->srun->signal = highest_signal;
 	}
 	if (io->abort_code) { /* The other tasks were killed for it. */
 		highest = io->abort_code;

@@ -27,9 +27,14 @@ static const char *program_of(const struct srun *s, int option, const char *conf
 	return program && *program && strcasecmp(program, "none") != 0 ? program : NULL;
 }
 
+bool srun_site_has_prolog(const struct srun *s)
+{
+	return program_of(s, OPT_prolog, s->cli->conf.srun_prolog) != NULL;
+}
+
 bool srun_site_precedes_launch(const struct srun *s)
 {
-	return plugins.first || program_of(s, OPT_prolog, s->cli->conf.srun_prolog);
+	return plugins.first || srun_site_has_prolog(s);
 }
 
 static void export_number(const char *name, int64_t value)

@@ -4,6 +4,7 @@
 
 #include "cli/step/srun.h"
 
+bool srun_site_has_prolog(const struct srun *s);
 /* Whether any of it needs the step's ID before the tasks start. */
 bool srun_site_precedes_launch(const struct srun *s);
 

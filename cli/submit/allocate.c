@@ -29,12 +29,15 @@
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/prolog_status.h"
 #include "proto/value/states.h"
 
 enum {
 	AT_ONCE_MSEC = 1000, /* what starts within this time has not waited */
 	ROUND_MSEC = 1000,   /* one question while waiting; an interrupt is seen between two */
 	LOST_MSEC = 300000, /* only --immediate gives up on the controllers */
+	REPORT_MSEC = 10000,
+	REPORT_POLL_MSEC = 100,
 	READY_TRIES = 600,
 	READY_FIRST_MSEC = 20,
 	READY_LAST_MSEC = 500,
@@ -105,6 +108,18 @@ static void cancel(struct cli *c, uint32_t job)
 		cli_error(c, "Unable to release the allocation of job %u: %s", job, err.text);
 }
 
+/* As in Slurm, a job that has its nodes fails with the signal that ends the wait for its Prolog. */
+static void fail_by_signal(struct cli *c, struct cli_allocation *a)
+{
+	struct signalfd_siginfo signal = {0};
+	bool has_signal = read(a->signals, &signal, sizeof signal) == sizeof signal;
+	Mu__ResultReported result =
+	    cli_session_result(a->job.job, a->job.row->attempt, 0, (int)signal.ssi_signo, END_NONE);
+
+	if (!has_signal || !cli_session_report(c, &result))
+		cancel(c, a->job.job);
+}
+
 void cli_allocation_release(struct cli *c, struct cli_allocation *a, int code)
 {
 	Mu__ResultReported result = cli_session_result(a->job.job, a->session ? a->granted->attempt : 0, code & 0xff, code >> 8, END_NONE);
@@ -156,12 +171,34 @@ static int64_t patience(const struct cli_args *args)
 	return seconds > 0 ? (int64_t)seconds * 1000 : AT_ONCE_MSEC;
 }
 
+static void say_not_ready(const struct cli *c, const Mu__JobRow *job)
+{
+	cli_error(c, "Nodes %s are still not ready", job->node_list);
+	cli_error(c, "Something is wrong with the boot of the nodes.");
+}
+
+static void say_prolog_failed(const struct cli *c, const Mu__JobRow *job)
+{
+	cli_say(c, "Prolog failure on %s %s", job->node_count > 1 ? "one of the nodes" : "node", job->node_list);
+	if (!is_salloc(c)) {
+		say_not_ready(c, job);
+		return;
+	}
+	say_revoked(c, job->id);
+	cli_error(c, "Job allocation %u has been revoked", job->id);
+}
+
 /* Returns 1. */
 static int say_ended(const struct cli *c, const Mu__JobRow *job, bool booting)
 {
 	if (booting && job->state == JOB_NODE_FAIL) {
-		cli_error(c, "Nodes %s are still not ready", job->node_list);
-		cli_error(c, "Something is wrong with the boot of the nodes.");
+		say_not_ready(c, job);
+		return 1;
+	}
+	if (mu_job_failed_in_prolog(job)) {
+		if (is_salloc(c))
+			cli_say(c, "Granted job allocation %u", job->id);
+		say_prolog_failed(c, job);
 		return 1;
 	}
 	cli_say(c, "Job has been cancelled");
@@ -347,6 +384,17 @@ static int wait_ready(struct cli *c, struct cli_allocation *a, bool hold, struct
 	}
 }
 
+/* The agent has found that the job is over. The controllers learn why a moment later. */
+static void await_end(struct cli *c, struct cli_allocation *a)
+{
+	int64_t until_msec = cli_mono_msec() + REPORT_MSEC;
+	struct mu_err ignored = {0};
+
+	while (!cli_job_ask(c, &a->job, 2, 0, &ignored) && a->job.row->state == JOB_RUNNING &&
+	       cli_mono_msec() < until_msec && !interrupted(a))
+		pause_msec(REPORT_POLL_MSEC);
+}
+
 static int submit(struct cli *c, Mu__JobSpec *spec, Mu__JobSpec **others, size_t count, uint32_t *ret_job)
 {
 	Mu__Request request = MU__REQUEST__INIT;
@@ -490,8 +538,16 @@ int cli_allocate(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, 
 	rc = cli_job_door(c, &a->job, &err);
 	if (!rc)
 		rc = wait_ready(c, a, hold, &err);
-	if (rc == MU_EALREADYDONE || (rc && interrupted(a))) {
-		say_revoked(c, a->job.job);
+	if (rc && interrupted(a)) {
+		fail_by_signal(c, a);
+		return 1;
+	}
+	if (rc == MU_EALREADYDONE) {
+		await_end(c, a);
+		if (mu_job_failed_in_prolog(a->job.row))
+			say_prolog_failed(c, a->job.row);
+		else
+			say_revoked(c, a->job.job);
 		cancel(c, a->job.job);
 		return 1;
 	}
@@ -583,11 +639,8 @@ void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__Job
 				 .pack = mu_layout_packs(conf->select),
 				 .put = cli_export_variable};
 
-	/* What a surrounding job asked for must not size this job's steps. */
-	unsetenv("SLURM_JOB_SEGMENT_SIZE");
-	unsetenv("SLURM_MEM_PER_NODE");
-	unsetenv("SLURM_MEM_PER_CPU");
-	unsetenv("SLURM_MEM_PER_GPU");
+	for (const char *const *name = mu_job_size_variables; *name; name++)
+		unsetenv(*name);
 	mu_job_variables(&job, &env, &c->arena);
 	if (conf->home)
 		setenv("SLURM_WORKING_CLUSTER",

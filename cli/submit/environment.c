@@ -26,7 +26,7 @@ static const char *find(char *const *list, const char *name, size_t len)
 
 static bool is_ours(const char *entry)
 {
-	return strncmp(entry, "SLURM_", 6) == 0;
+	return strncmp(entry, "SLURM", 5) == 0;
 }
 
 /* Speaks for the user as long as it lives: a job gets it only where --export names it. */

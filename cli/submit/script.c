@@ -76,6 +76,8 @@ static int split_words(const char *text, size_t len, bool is_directive, struct m
 		if (quote)
 			return mu_fail(err, MU_ESYNTAX, "Unmatched %c in [%.*s]", quote,
 				       (int)(len < 200 ? len : 200), text);
+		if (some && !word.len && is_directive)
+			break; /* As in Slurm, an empty word ends a directive. */
 		if (some)
 			words[count++] = mu_arena_strdup(arena, word.data ? (char *)word.data : "");
 	}

@@ -9,6 +9,7 @@
 #include "cli/client/message.h"
 #include "cli/client/query.h"
 #include "cli/submit/spec.h"
+#include "proto/base/min_max.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/request.h"
 #include "proto/value/hostlist.h"
@@ -75,6 +76,24 @@ static void check_ntasks_per_node(const struct cli *c, const struct cli_args *ar
 		cli_spec_drop_ntasks_per_node(NULL, spec);
 }
 
+/* Of a range in --nodes, a step takes as many as the job has left for it, and as it has tasks for. */
+static void take_most_nodes(const struct cli_args *args, uint32_t job_nodes, struct mu_arena *arena,
+			    Mu__JobSpec *spec)
+{
+	char **names = NULL;
+	size_t excluded = 0;
+
+	if (!cli_args_on_line(args, OPT_nodes) || cli_args_has(args, OPT_relative) ||
+	    (spec->nodes_excluded &&
+	     mu_hostlist_expand(spec->nodes_excluded, NODES_MAX, arena, &names, &excluded, NULL)))
+		return;
+	uint32_t most = MU_MIN(spec->nodes_max, job_nodes - (uint32_t)MU_MIN(excluded, (size_t)job_nodes));
+
+	if (spec->has_ntasks)
+		most = MU_MIN(most, spec->ntasks);
+	spec->nodes_min = MU_MAX(spec->nodes_min, most);
+}
+
 bool cli_step_is_packed(const struct cli *c, const struct cli_args *args)
 {
 	const char *text = cli_args_value(args, OPT_distribution);
@@ -82,7 +101,9 @@ bool cli_step_is_packed(const struct cli *c, const struct cli_args *args)
 
 	if (cli_args_on_line(args, OPT_nodes) || (text && mu_distribution_parse(text, &how, NULL)))
 		return false;
-	return how.pack || (!text && c->conf.select && mu_layout_packs(c->conf.select));
+	bool is_block = how.nodes == MU_SPREAD_DEFAULT || how.nodes == MU_SPREAD_BLOCK;
+
+	return how.pack || (is_block && !how.nopack && mu_layout_packs(c->conf.select));
 }
 
 int cli_step_counts(const struct cli *c, const struct cli_args *args, bool in_own_job, struct mu_arena *arena,
@@ -92,6 +113,7 @@ int cli_step_counts(const struct cli *c, const struct cli_args *args, bool in_ow
 		 job_cpus = in_own_job ? variable("SLURM_CPUS_PER_TASK") : 0;
 	bool launcher = cli_args_has(args, OPT_external_launcher) || cli_args_has(args, OPT_interactive_step);
 
+	take_most_nodes(args, job_nodes, arena, spec);
 	if (!launcher)
 		cli_spec_count_threads(MU_SRUN, args, spec);
 	if (spec->ntasks_per_gpu && !spec->has_ntasks)

@@ -206,8 +206,8 @@ static size_t find_variable(const ProtobufCBinaryData *env, size_t count, const 
 	return at;
 }
 
-/* Gives the step srun's value of a variable. The interactive step also lacks it if srun does. */
-static void keep_variable(Mu__StepOrder *o, const Mu__StepAsk *ask, const char *prefix)
+/* Gives the step srun's value of a variable. Unless IS_REQUIRED, it also lacks it if srun does. */
+static void keep_variable(Mu__StepOrder *o, const Mu__StepAsk *ask, const char *prefix, bool is_required)
 {
 	size_t own = find_variable(o->env, o->n_env, prefix);
 	size_t given = find_variable(ask->env, ask->n_env, prefix);
@@ -215,7 +215,7 @@ static void keep_variable(Mu__StepOrder *o, const Mu__StepAsk *ask, const char *
 		return;
 	if (given < ask->n_env)
 		o->env[own] = ask->env[given];
-	else if (ask->interactive)
+	else if (!is_required)
 		o->env[own] = o->env[--o->n_env];
 }
 
@@ -223,11 +223,10 @@ static void keep_variable(Mu__StepOrder *o, const Mu__StepAsk *ask, const char *
 static void preserve(Mu__StepOrder *o, const Mu__StepAsk *ask)
 {
 	static const char *const kept[] = {
-	    "SLURM_JOB_NUM_NODES=", "SLURM_NNODES=", "SLURM_NTASKS=", "SLURM_NPROCS="};
+	    "SLURM_NNODES=", "SLURM_NTASKS=", "SLURM_NPROCS=", "SLURM_TASKS_PER_NODE="};
 	for (size_t k = 0; k < sizeof kept / sizeof *kept; k++)
-		keep_variable(o, ask, kept[k]);
-	if (ask->interactive)
-		keep_variable(o, ask, "SLURM_TASKS_PER_NODE=");
+		keep_variable(o, ask, kept[k], false);
+	keep_variable(o, ask, "SLURM_JOB_NUM_NODES=", true);
 }
 
 static void join_env(const Mu__StepAsk *ask, struct mu_buf *out)

@@ -171,8 +171,10 @@ static int open_output(struct shep_step *s, const struct shep_task *t, const cha
 		fresh = fresh && strcmp(first, path) != 0;
 	}
 	int flags = O_WRONLY | O_CREAT | O_APPEND | (fresh ? O_TRUNC : 0);
-	/* A mistyped --chdir alone creates nothing. */
-	bool names_directory = memchr(pattern->data, '/', pattern->len) != NULL;
+	/* A mistyped --chdir alone creates nothing. A job name can bring a directory too. */
+	size_t work_dir_len = s->order->work_dir.len;
+	bool names_directory = memchr(pattern->data, '/', pattern->len) ||
+			       (strlen(path) > work_dir_len && strchr(path + work_dir_len + 1, '/'));
 	return open_as_task(s, what, path, flags, names_directory, ret_fd, err);
 }
 

@@ -2,6 +2,7 @@
 #include "proto/layout/job_env.h"
 
 #include "proto/base/min_max.h"
+#include "proto/config/keys.h"
 #include "proto/layout/distribution_name.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/near.h"
@@ -15,6 +16,15 @@
 
 /* A job without a time limit reports an end after one year, as in Slurm. */
 enum { UNLIMITED_SEC = 365 * 24 * 3600 };
+
+const char *const mu_job_size_variables[] = {"SLURM_JOB_SEGMENT_SIZE",
+					     "SLURM_MEM_PER_NODE",
+					     "SLURM_MEM_PER_CPU",
+					     "SLURM_MEM_PER_GPU",
+					     "SLURM_GPUS",
+					     "SLURM_GPUS_PER_NODE",
+					     "SLURM_CPUS_PER_GPU",
+					     NULL};
 
 /* As --tres-per-task would say it, also of what --cpus-per-task and --gpus-per-task said. */
 static const char *tres_per_task(struct mu_arena *arena, const Mu__JobSpec *spec)
@@ -40,6 +50,11 @@ static const char *tres_bind(struct mu_arena *arena, const Mu__JobSpec *spec)
 	    .gpus_per_task = mu_spec_hint(spec, "gpus-per-task")};
 
 	return mu_tres_bind_of(&options, arena);
+}
+
+static const char *binding_verbosity(const char *binding)
+{
+	return mu_list_has(binding, "verbose") || mu_list_has(binding, "v") ? "verbose" : "quiet";
 }
 
 static const char *sluid(struct mu_arena *arena, const Mu__AttemptOrder *o)

@@ -28,6 +28,17 @@ static void drop_delay(char *word)
 		*plus = 0;
 }
 
+/* As in Slurm, a job in "after:" that has no delay gets that of the job before it. *DELAY is "+MINUTES" or empty. */
+static char *with_delay(char *word, const char **delay, struct mu_arena *arena)
+{
+	const char *own = strchr(word, '+');
+
+	if (!own)
+		return mu_arena_printf(arena, "%s%s", word, *delay);
+	*delay = own;
+	return word;
+}
+
 static int put_job(const char *word, struct mu_arena *arena, struct mu_buf *out, struct mu_err *err)
 {
 	const char *open = strstr(word, "_[");
@@ -58,6 +69,7 @@ int mu_depends_rewrite(char **text, struct mu_arena *arena, struct mu_err *err)
 	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
 	bool takes_delay = false;
 	bool is_kind = true;
+	const char *delay = "";
 
 	if (!*text || !strpbrk(*text, "[+,?"))
 		return 0;
@@ -65,10 +77,14 @@ int mu_depends_rewrite(char **text, struct mu_arena *arena, struct mu_err *err)
 		size_t len = word_length(at);
 		char *word = mu_arena_printf(arena, "%.*s", (int)len, at);
 
-		if (is_kind)
+		if (is_kind) {
 			takes_delay = strcasecmp(word, "after") == 0;
-		else if (!takes_delay)
+			delay = "";
+		} else if (takes_delay) {
+			word = with_delay(word, &delay, arena);
+		} else {
 			drop_delay(word);
+		}
 		if (is_kind && at != *text && isdigit((unsigned char)*word))
 			mu_buf_str(&out, "afterany:");
 		if (put_job(word, arena, &out, err))

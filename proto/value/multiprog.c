@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/bits.h"
 #include "proto/base/buf.h"
 #include "proto/value/units.h"
 
@@ -186,4 +187,25 @@ uint32_t mu_multiprog_tasks(const struct mu_multiprog *prog)
 		}
 	}
 	return count;
+}
+
+int mu_multiprog_check(const struct mu_multiprog *prog, uint32_t tasks, struct mu_err *err)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits named = {0};
+
+	for (size_t i = 0; i < prog->lines; i++) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits own = {0};
+		const char *list = prog->line[i].tasks;
+
+		if (mu_bits_parse(&own, list, MU_MULTIPROG_TASKS)) /* It is "*". */
+			continue;
+		if (mu_bits_next(&own, tasks) != UINT32_MAX)
+			return mu_fail(err, MU_EINVAL, "\"%.64s\" goes beyond the step's %u tasks; raise --ntasks", list,
+				       tasks);
+		if (mu_bits_intersects(&named, &own))
+			return mu_fail(err, MU_EINVAL, "\"%.64s\" names a task that an earlier line has; name it once",
+				       list);
+		mu_bits_or(&named, &own);
+	}
+	return 0;
 }

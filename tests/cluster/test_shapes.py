@@ -115,12 +115,12 @@ def test_tasks_by_gpus(t):
 @test(sizes="ci full")
 def test_tasks_on_whole_nodes(t):
     """With more CPUs than tasks, each node gets its share, unless Pack or CR_Pack_Nodes say otherwise."""
-    for name, parameters, told in ("even", "CR_Core_Memory", "2(x2)"), ("packed", "CR_Core_Memory,CR_Pack_Nodes", "3,1"):
+    for name, parameters, told, step in ("even", "CR_Core_Memory", "2(x2)", "2(x2)"), ("packed", "CR_Core_Memory,CR_Pack_Nodes", "3,1", "4"):
         c = t.cluster(name, controllers=1, nodes=2, cpus=4, settings={"SelectTypeParameters": parameters})
         line = "echo $SLURM_TASKS_PER_NODE; for m in block block,Pack block,NoPack; do srun -m $m printenv SLURM_STEP_TASKS_PER_NODE | uniq; done"
         c.run("sbatch", "-W", "-o", "seen", "-N2", "-n4", "--exclusive", "--wrap", line).ok()
         for seen in c.read("seen"), c.run("salloc", "-N2", "-n4", "--exclusive", "sh", "-c", line).ok().out:
-            equal(seen.split(), [told, told, "4", "2(x2)"], "tasks on each node under " + parameters)
+            equal(seen.split(), [told, step, "4", "2(x2)"], "tasks on each node under " + parameters)
     for words, told in ("--exclusive", "4(x2)"), ("--exclusive -c2", "2(x2)"), ("", "1(x2)"):
         equal(c.run("salloc", "-N2", *words.split(), "printenv", "SLURM_TASKS_PER_NODE").ok().out.strip(), told, "room for tasks with " + words)
 

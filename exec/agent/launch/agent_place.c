@@ -5,6 +5,7 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/launch/agent_place.h"
+#include "exec/agent/launch/step_variables.h"
 #include "proto/base/bits.h"
 #include "proto/base/compare.h"
 #include "proto/layout/request.h"
@@ -190,51 +191,11 @@ static bool inherits_gres(const struct agent_placing *p)
 	return inherits;
 }
 
-/* LIST, or a copy with fewer GPUs if srun's variable PREFIX ("NAME=") has a lower [TYPE:]COUNT. */
-static Mu__GresAsk **lower_gpus(const struct agent_placing *p, const char *prefix, Mu__GresAsk **list, size_t count)
-{
-	size_t len = strlen(prefix), parsed = 0;
-	Mu__GresAsk **want = NULL;
-	for (size_t i = 0; i < p->ask->n_env; i++) {
-		const ProtobufCBinaryData *e = &p->ask->env[i];
-		if (e->len <= len || memcmp(e->data, prefix, len) != 0)
-			continue;
-		char *text = mu_arena_printf(p->arena, "gpu:%.*s", (int)(e->len - len), (char *)e->data + len);
-		if (mu_gres_parse(text, p->arena, &want, &parsed, NULL))
-			return list;
-	}
-	for (size_t i = 0; parsed == 1 && want[0]->count && i < count; i++) {
-		if (mu_gpu_count(&list[i], 1) <= want[0]->count ||
-		    (want[0]->type && (!list[i]->type || strcmp(want[0]->type, list[i]->type) != 0)))
-			continue;
-		list = mu_arena_dup(p->arena, list, count * sizeof *list);
-		list[i] = mu_arena_dup(p->arena, list[i], sizeof **list);
-		list[i]->count = want[0]->count;
-	}
-	return list;
-}
-
-/* The job as the step inherits it, with SPEC for storage: a script may lower SLURM_GPUS or SLURM_GPUS_PER_NODE. */
-static Mu__AttemptOrder inherited_job(const struct agent_placing *p, Mu__JobSpec *spec)
-{
-	Mu__AttemptOrder job = *p->t->order;
-	*spec = *job.spec;
-	job.spec = spec;
-	if (job.n_het) /* The variables may be another component's. */
-		return job;
-	spec->gres_job = lower_gpus(p, "SLURM_GPUS=", spec->gres_job, spec->n_gres_job);
-	if (spec->gpus_by_node)
-		spec->gres = lower_gpus(p, "SLURM_GPUS_PER_NODE=", spec->gres, spec->n_gres);
-	return job;
-}
-
 /* Gives PART as many free devices as the job requested for NODE. False if other steps hold too many. */
 static bool inherit_free_gres(const struct agent_placing *p, uint32_t node, uint32_t share, Mu__StepPart *part)
 {
 	const Mu__AllocNode *n = p->t->order->alloc[node];
-	Mu__JobSpec spec;
-	Mu__AttemptOrder job = inherited_job(p, &spec);
-	mu_step_gres_inherit(&job, node, share, p->arena, part);
+	mu_step_gres_inherit(p->t->order, node, share, p->arena, part);
 	for (size_t g = 0, entry = 0; g < part->n_gres && !p->overlap; g++) {
 		Mu__GresGot *got = part->gres[g];
 		if (!got->n_index || asks_for(p, got->name))
@@ -548,11 +509,8 @@ static int divide_gpus(struct agent_placing *p, const struct room *room, uint32_
 		return divide_types(p, tasks, count, err);
 	if (mu_step_gres_divide(units_in_all(p), most, count, ret_share))
 		return mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
-	if (inherits_gres(p)) {
-		Mu__JobSpec spec;
-		Mu__AttemptOrder job = inherited_job(p, &spec);
-		mu_step_gres_divide_inherited(&job, tasks, p->arena, ret_share);
-	}
+	if (inherits_gres(p))
+		mu_step_gres_divide_inherited(p->t->order, tasks, p->arena, ret_share);
 	return 0;
 }
 
@@ -853,6 +811,7 @@ static void inherit_added_cpus(struct agent_placing *p)
 /* What the step leaves open of threads and of CPUs for each GPU is as in its job. */
 static void inherit(struct agent_placing *p)
 {
+	p->ask = step_variables_apply(p->ask, p->t->order, p->arena);
 	const Mu__StepAsk *ask = p->ask;
 	const Mu__JobSpec *job = p->t->order->spec;
 	bool whole_cores = p->t->order->alloc[p->t->order->node_index]->threads_per_core > 1;

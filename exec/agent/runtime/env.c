@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include <strings.h>
@@ -145,7 +146,9 @@ static void fill_array(struct exe_env_words *w, const Mu__AttemptOrder *o)
 	w->array_count = tasks.total;
 	w->array_min = mu_tasks_index(&tasks, 0);
 	w->array_max = mu_tasks_index(&tasks, tasks.total - 1);
-	w->array_step = tasks.step;
+	/* As in Slurm, it is the first step that is written, whatever the indexes are. */
+	const char *colon = strchr(array, ':');
+	w->array_step = colon ? (uint32_t)strtoul(colon + 1, NULL, 10) : 1;
 	mu_tasks_free(&tasks);
 }
 
@@ -158,8 +161,6 @@ static void fill_step(struct exe_env_words *w, const Mu__StepOrder *step, struct
 	mu_bits_free(&cpus);
 	if (w->ask && w->ask->distribution && *w->ask->distribution)
 		w->distribution = mu_distribution_name(w->ask->distribution, arena, &w->plane_size);
-	else if (w->ask && w->ask->inherit_request && !w->distribution)
-		w->distribution = w->step_ntasks > (step->step_nodes ? step->step_nodes : 1) ? "block" : "cyclic";
 }
 
 static void fill_shares(struct exe_env_words *w, Mu__GresGot *const *got, size_t count)
@@ -246,9 +247,11 @@ static void drop_gpus(struct env_list *l, const struct exe_env_words *w)
 {
 	static const char *const name[] = {
 	    "CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK",
-	    "SLURM_STEP_GPUS",	    "SLURM_JOB_GPUS",	    "SLURM_GPUS_ON_NODE"};
+	    "SLURM_STEP_GPUS",	    "SLURM_GPUS_ON_NODE"};
 	for (size_t k = 0; k < sizeof name / sizeof *name; k++)
 		drop(l, name[k]);
+	if (!w->gpus)
+		drop(l, "SLURM_JOB_GPUS");
 	if (w->nvidia_variable)
 		drop(l, "NVIDIA_VISIBLE_DEVICES");
 	drop_shares(l);
@@ -376,6 +379,17 @@ static bool is_kept_back(const struct exe_env_words *w, const char *entry)
 	return w->propagate && !is_in(w->propagate, "ALL", 3) && !is_in(w->propagate, name, len);
 }
 
+/* The SLURM_JOB_NAME of a step that has another than its job, or NULL. */
+static const char *name_for_step(const struct env_list *l, const Mu__StepAsk *ask, const Mu__StepOrder *step)
+{
+	if (!ask || ask->interactive || ask->multi_prog || !ask->inherit_request)
+		return NULL;
+	if (ask->name || !ask->from_outside)
+		return ask->name;
+	const char *given = lookup(l, "SLURM_JOB_NAME");
+	return given ? given : step->name;
+}
+
 void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words, const Mu__StepOrder *step,
 		   struct mu_view base, struct mu_arena *arena, ProtobufCBinaryData **ret, size_t *ret_count)
 {
@@ -406,14 +420,12 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 		drop_stale_gpus(&l, w.inventory);
 	if (!step && lookup(&l, "SLURM_JOB_GPUS")) /* It was submitted from another job. */
 		drop_shares(&l);
-	/* What a surrounding job asked for must not size this job's steps. */
 	drop(&l, "SLURM_JOB_SEGMENT_SIZE");
-	if (!step) {
-		drop(&l, "SLURM_MEM_PER_NODE");
-		drop(&l, "SLURM_MEM_PER_CPU");
-		drop(&l, "SLURM_MEM_PER_GPU");
+	for (const char *const *name = mu_job_size_variables; !step && *name; name++)
+		drop(&l, *name);
+	if (!step)
 		drop(&l, "SLURM_UMASK"); /* It would override the script's umask in the jobs that it submits. */
-	}
+	const char *name = step ? name_for_step(&l, w.ask, step) : NULL;
 	if (!step && lookup(&l, "SLURM_CPUS_PER_TASK"))
 		put_U(&l, "SLURM_CPUS_PER_TASK", o->cpus_per_task ? o->cpus_per_task : 1);
 	struct mu_job_env job = {.of = step ? MU_ENV_STEP : MU_ENV_BATCH,
@@ -424,6 +436,7 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 				 .put = put_variable,
 				 .arg = &l};
 	mu_job_variables(o, &job, arena);
+	put_S(&l, "SLURM_JOB_NAME", name);
 	put_table(&l, o, &w, step);
 	for (uint32_t k = 0; k < o->n_het; k++)
 		mu_het_variables(o->het[k], k, arena, put_variable, &l);
