@@ -80,7 +80,7 @@ def gpu_problems(o, nodes, tasks, total):
 def cpu_problems(o, threads, cpus, tasks, gpus):
     usable = [count // threads if o.one_thread else count for count in cpus]
     each, places = o.cpus_per_task or 1, len(cpus) if "overcommit" in o else tasks
-    if sum(count // each for count in usable) < places or min(usable) < o.mincpus:
+    if sum(count // each for count in usable) < places or ("ntasks" not in o and min(usable) < o.mincpus):
         yield "there are too few CPUs for the tasks"
     if "exclusive" in o:
         if cpus != [CPUS] * len(cpus):

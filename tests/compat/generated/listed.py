@@ -91,7 +91,7 @@ def differences(case, slurm, muster):
 
 @rule
 def more_variables(d):
-    return (d.only_muster(r"(script|task)\.SLURM_(JOB_(GROUP|COMMENT|GPUS|SLUID|EXCLUSIVE|OVERSUBSCRIBE)|UMASK|GPUS_PER_TASK|CPUS_PER_GPU)")
+    return (d.only_muster(r"(script|task)\.SLURM_(JOB_(GROUP|COMMENT|SLUID|EXCLUSIVE|OVERSUBSCRIBE)|UMASK|GPUS_PER_TASK|CPUS_PER_GPU)")
             or d.only_muster(r"script\.SLURM_JOB_(UID|GID|USER|START_TIME|END_TIME)") and d.has("command:salloc")
             or d.only_muster(r"(script|task)\.SLURM_MEM_PER_NODE") and d.has("job:--mem=0")
             or d.only_slurm(r"task\.SLURMD_TRES_BIND"))
@@ -100,12 +100,6 @@ def more_variables(d):
 @rule
 def cpu_bind_variables(d):
     return d.only_slurm(r"task\.SLURM_CPU_BIND\w*")
-
-
-@rule
-def distribution_variable(d):
-    return (d.about(r"task\.SLURM_DISTRIBUTION", "block -> cyclic") or d.only_muster(r"task\.SLURM_DISTRIBUTION") and d.has("command:srun")
-            or d.about(r"task\.SLURM_JOB_GPUS", r"(\d\*) -> \1 .*") and len(set(d.muster["job.gpus"].split())) > 1)
 
 
 @rule
