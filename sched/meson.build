@@ -3,7 +3,7 @@ sched_src = files(
     'apply/admit.c', 'apply/admit_request.c', 'apply/answers.c', 'apply/due.c', 'apply/evolve.c', 'apply/evolve_cluster.c',
     'apply/evolve_enroll.c', 'apply/evolve_tick.c',
     'apply/evolve_decided.c', 'apply/evolve_node.c', 'apply/evolve_resv.c', 'apply/fence.c', 'apply/load.c',
-    'apply/boots.c', 'apply/removed.c', 'node/timeouts.c', 'apply/keep_partitions.c', 'apply/orders.c', 'apply/partial.c', 'apply/raise_copy.c',
+    'apply/boots.c', 'apply/removed.c', 'node/timeouts.c', 'apply/keep_partitions.c', 'apply/vacate.c', 'apply/orders.c', 'apply/partial.c', 'apply/raise_copy.c',
     'backfill/charges.c', 'backfill/cycle.c', 'backfill/decide.c', 'backfill/expiry.c',
     'backfill/fold.c', 'backfill/gap_fill.c', 'backfill/het_schedule.c', 'backfill/leaving.c', 'backfill/limit_guard.c', 'backfill/limit_line.c',
     'backfill/journal.c', 'backfill/memo.c', 'backfill/placement.c', 'backfill/plan_bounds.c', 'backfill/planning.c', 'backfill/qos_move.c', 'backfill/request.c',

@@ -378,6 +378,21 @@ static int read_text(struct reader *r, const char *key, struct listing l, struct
 	return read_listing(r, &l, err);
 }
 
+/* The flag UsersAreCoords also holds for the accounts below. */
+static bool users_coordinate(const struct reader *r, const struct sync_record *account)
+{
+	enum { DEPTH_MAX = 256 }; /* A listing that changed while it was read may have a cycle. */
+
+	for (int depth = 0; account && depth < DEPTH_MAX; depth++) {
+		const char *parent = sync_get(account->settings, "Parent");
+
+		if (*sync_get(account->settings, "Flags"))
+			return true;
+		account = find(r, (struct sync_name){.kind = SYNC_ACCOUNT, .name = parent});
+	}
+	return false;
+}
+
 /* Listings show who may act as a coordinator, and not who was named. */
 static bool is_implied(const struct reader *r, const struct sync_record *coordinator)
 {
@@ -387,7 +402,7 @@ static bool is_implied(const struct reader *r, const struct sync_record *coordin
 
 	member.kind = SYNC_ASSOCIATION;
 	above.name = sync_get(account->settings, "Parent");
-	return find(r, above) || (*sync_get(account->settings, "Flags") && find(r, member));
+	return find(r, above) || (users_coordinate(r, account) && find(r, member));
 }
 
 /* A default that names nothing on this cluster is that of another. */

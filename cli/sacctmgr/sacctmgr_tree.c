@@ -49,12 +49,24 @@ bool mgr_below(const struct mgr_assoc *a, const struct mgr_assoc *top)
 	return a != NULL;
 }
 
+/* UsersAreCoords also holds for the accounts below. */
+static bool users_coordinate(const struct mgr *m, const char *account)
+{
+	for (const struct mgr_assoc *a = mgr_assoc(m, m->local, account, NULL, NULL); a; a = a->parent) {
+		const Mu__AccountRow *row = mgr_account(m, a->row->account);
+
+		if (row && row->users_are_coords)
+			return true;
+	}
+	return false;
+}
+
 static bool coordinates_directly(const struct mgr *m, const char *user, const char *account)
 {
 	const Mu__AccountRow *row = mgr_account(m, account);
 
 	return row && (mgr_contains(row->coordinator, row->n_coordinator, user) ||
-		       (row->users_are_coords && mgr_assoc(m, m->local, account, user, NULL)));
+		       (mgr_assoc(m, m->local, account, user, NULL) && users_coordinate(m, account)));
 }
 
 bool mgr_coordinates(const struct mgr *m, const char *user, const char *account, bool inherited)

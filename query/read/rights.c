@@ -51,8 +51,6 @@ static int note_association(void *arg, struct mu_view key, struct mu_view row, s
 
 	if (user.len && pick_equals(user, r->caller.user)) {
 		mu_map_put(&r->member, account.data, account.len, copy_text(l->arena, account));
-		if (mu_map_get(&l->led_by_users, account.data, account.len))
-			mu_map_put(&r->coordinated, account.data, account.len, r);
 	} else if (!user.len && account.len && !pick_equals(account, "root")) {
 		struct mu_view parent = pick_bytes(row, PB_AssocRow_parent);
 
@@ -60,6 +58,21 @@ static int note_association(void *arg, struct mu_view key, struct mu_view row, s
 			   parent.len ? copy_text(l->arena, parent) : "root");
 	}
 	return 0;
+}
+
+/* The caller coordinates each of their accounts that has UsersAreCoords, or lies below one that has. */
+static void add_accounts_led_by_users(struct loader *l)
+{
+	struct query_rights *r = l->rights;
+	const uint8_t *key = NULL;
+	size_t len = 0;
+
+	for (const char *up; (up = mu_map_seek(&r->member, key, len, key != NULL, &key, &len));) {
+		for (int depth = 0; up && !has(&l->led_by_users, up) && depth < TREE_DEPTH_MAX; depth++)
+			up = parent_of(r, up);
+		if (has(&l->led_by_users, up))
+			mu_map_put(&r->coordinated, key, len, r);
+	}
 }
 
 static void add_sub_accounts(struct query_rights *r)
@@ -107,6 +120,8 @@ static int load(struct source *now, const Mu__Query *query, struct loader *l, st
 	code = source_each(now, SCH_ROW_ACCOUNT, all, all, note_coordinated, l, err);
 	if (!code && (r->coordinated.count || l->led_by_users.count || needs_memberships(query)))
 		code = source_each(now, SCH_ROW_ASSOC, all, all, note_association, l, err);
+	if (!code && l->led_by_users.count)
+		add_accounts_led_by_users(l);
 	if (!code && r->coordinated.count)
 		add_sub_accounts(r);
 	mu_map_clear(&l->led_by_users);

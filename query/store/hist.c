@@ -593,6 +593,20 @@ static void put_text(struct mu_buf *out, uint32_t field, const char *text)
 		pick_put_bytes(out, field, (struct mu_view){(const uint8_t *)text, strlen(text)});
 }
 
+/* Appends the hints of SPEC, with TEXT as that of --extra. */
+static void put_hints_with_extra(struct mu_buf *out, struct mu_view spec, const char *text)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf hint = {0};
+	struct pick f;
+
+	while (pick_next(&spec, &f))
+		if (f.number == PB_JobSpec_hint && !pick_equals(pick_bytes(f.bytes, PB_Hint_name), "extra"))
+			pick_put_bytes(out, PB_JobSpec_hint, f.bytes);
+	put_text(&hint, PB_Hint_name, "extra");
+	put_text(&hint, PB_Hint_value, text);
+	pick_put_bytes(out, PB_JobSpec_hint, (struct mu_view){hint.data, hint.len});
+}
+
 /* Appends the encoded JobRow JOB with the values of EDIT. The spec keeps its place, as readers expect. */
 static void put_edited(struct mu_buf *out, struct mu_view job, const Mu__JobEdit *edit)
 {
@@ -605,7 +619,11 @@ static void put_edited(struct mu_buf *out, struct mu_view job, const Mu__JobEdit
 	put_text(&changed, PB_JobSpec_comment, edit->comment);
 	put_text(&changed, PB_JobSpec_wckey, edit->wckey);
 	put_text(&changed, PB_JobSpec_admin_comment, edit->admin_comment);
-	put_overridden(&spec, f.number == PB_JobRow_spec ? f.bytes : (struct mu_view){0}, &changed);
+	struct mu_view old_spec = f.number == PB_JobRow_spec ? f.bytes : (struct mu_view){0};
+
+	if (edit->extra)
+		put_hints_with_extra(&changed, old_spec, edit->extra);
+	put_overridden(&spec, old_spec, &changed);
 	pick_put_bytes(out, PB_JobRow_spec, (struct mu_view){spec.data, spec.len});
 	mu_buf_reset(&changed);
 	put_text(&changed, PB_JobRow_system_comment, edit->system_comment);

@@ -13,6 +13,7 @@
 #include "sched/apply/admit_request.h"
 #include "sched/fault/abandoned.h"
 #include "sched/node/transition.h"
+#include "sched/policy/account_rights.h"
 #include "sched/policy/enroll.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
@@ -65,6 +66,8 @@ static int check_author(const struct sch_state *st, const Mu__Event *e, struct m
 		return sch__refuse(err, MU_EPERM);
 	if (e->kind_case == MU__EVENT__KIND_RESERVATION_CHANGED && !a->operator_)
 		return sch__resv_user_deletes(st, a, e->reservation_changed) ? 0 : sch__refuse(err, MU_EUSER);
+	if (e->kind_case == MU__EVENT__KIND_JOB_SUSPEND && a->user && sch__coordinates_any(st, a->user))
+		return 0;
 	if (type.author == MU_AUTHOR_OPERATOR && !a->operator_)
 		return sch__refuse(err, type.denial ? (int)type.denial : MU_EPERM);
 	if (type.author == MU_AUTHOR_NODE && (!a->node || !*a->node))
@@ -326,6 +329,21 @@ static bool is_update_for_operators(const Mu__JobUpdate *u)
 	return u->spec && u->spec->contiguous;
 }
 
+/* With --distribution=arbitrary, the list of nodes is also the layout of the tasks. */
+static int check_arbitrary_size(const struct sch_state *st, const Mu__JobUpdate *u, struct mu_err *err)
+{
+	const struct sch_job *j = sch__job(st, u->job);
+
+	if (!j || !j->shape->arbitrary || !u->spec)
+		return 0;
+	bool shrinks = j->state != JOB_PENDING && u->spec->nodes_required;
+
+	if (!shrinks && !u->spec->has_nodes_min)
+		return 0;
+	return mu_fail(err, MU_ENOTSUPPORTED, "%s: --distribution=arbitrary fixes the nodes of job %u; submit it again",
+		       mu_strerror(MU_ENOTSUPPORTED), j->id);
+}
+
 /* A number of nodes, or their names, also mean a job that runs by now: it gives the others back. */
 static int admit_update(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
@@ -335,6 +353,8 @@ static int admit_update(const struct sch_state *st, Mu__Event *e, struct mu_err 
 	if (u->spec && u->spec->reboot)
 		return mu_fail(err, MU_EINVAL, "A reboot can be requested only when the job is submitted");
 	if (u->spec && sch__admit_node_counts(st, u->spec, err))
+		return err->code;
+	if (check_arbitrary_size(st, u, err))
 		return err->code;
 	if (u->spec)
 		fold_names(st, u->spec);
@@ -439,10 +459,22 @@ bool sch__operates(const struct sch_state *st, const Mu__Event *e)
 	return sch__admin_level(st, e->author) >= (type.role == MU_ROLE_ADMIN ? 2 : 1);
 }
 
+static bool sets_admin_comment(const Mu__Event *e)
+{
+	if (e->kind_case != MU__EVENT__KIND_JOB_UPDATE)
+		return false;
+	for (size_t i = 0; i < e->job_update->n_clear; i++)
+		if (e->job_update->clear[i] == PB_JobSpec_admin_comment)
+			return true;
+	return e->job_update->spec && e->job_update->spec->admin_comment;
+}
+
 /* Who is an operator by his row is so for the length of the question: evolve looks again. */
 int sch_admit(const struct sch_state *st, Mu__Event *event, struct mu_err *err)
 {
 	bool vouched = event->author && event->author->operator_;
+	if (event->author && sets_admin_comment(event) && sch__admin_level(st, event->author) < 2)
+		return sch__refuse(err, MU_EPERM);
 	if (event->author)
 		event->author->operator_ = sch__operates(st, event);
 	int rc = admit(st, event, err);

@@ -1,6 +1,7 @@
 /* sched/apply/evolve_cluster.c: founding, configuration, partitions, leaders, levels. */
 #include "proto/config/conf_fields.h"
 #include "proto/config/line_keys.h"
+#include "sched/apply/vacate.h"
 #include "sched/job/gpu_faults.h"
 #include "sched/job/errand.h"
 #include "proto/config/topology.h"
@@ -696,9 +697,8 @@ int sch__evolve_partition_update(struct sch_ev *ev)
 		return mu_fail(&ev->err, MU_EINVAL, "A partition cannot be created and removed at once");
 	if (u->create ? p != NULL : p == NULL)
 		return sch__refuse(&ev->err, u->create ? MU_EEXIST : MU_EPARTITION);
-	if (u->remove && p->job_refs)
-		return mu_fail(&ev->err, MU_EBUSY, "Partition %s has jobs; it cannot be removed",
-			       u->conf->name);
+	if (u->remove && sch__partition_vacate(ev, p))
+		return ev->err.code;
 	Mu__PartitionConf merged = MU__PARTITION_CONF__INIT;
 	if (p)
 		merged = *p->row->conf;

@@ -149,7 +149,7 @@ static void plan_after_interruption(struct sch_ev *ev, struct sch_job *j, const 
 	struct sch_run *run = j->run;
 	uint32_t limit = mu_config_max_batch_requeue(c);
 	bool launched = end->delay != SCH_DELAY_LAUNCH;
-	int64_t held_sec = launched ? (j->end_usec - j->start_usec) / SCH_USEC : 0;
+	int64_t held_sec = launched ? (sch__closed_usec(j) - j->start_usec) / SCH_USEC : 0;
 
 	if (held_sec >= LONG_RUN_SEC)
 		run->quick_requeues = 0;
@@ -209,7 +209,7 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 	/* A script that is signalled about a hang may ask for the requeue itself. */
 	bool hung = end.hold == SCH_HOLD_AFTER_HANGS ||
 		    (j->end_state == JOB_REQUEUED && sch__fault_is(j, MU__FAULT_KIND__FAULT_HANG));
-	bool ran_long = j->start_usec && j->end_usec - j->start_usec >= LONG_RUN_SEC * SCH_USEC;
+	bool ran_long = j->start_usec && sch__closed_usec(j) - j->start_usec >= LONG_RUN_SEC * SCH_USEC;
 
 	if (ran_long && end.delay != SCH_DELAY_LAUNCH && sch__since(ev->st, SCH_LEVEL_EVIDENCE))
 		j->launch_failures = 0;

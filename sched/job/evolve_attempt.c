@@ -1,5 +1,8 @@
 /* sched/job/evolve_attempt.c: the life of an attempt: its start, its steps, what becomes of the job. */
 #include "proto/config/sandbox.h"
+#include "proto/base/min_max.h"
+#include "proto/base/varint.h"
+#include "proto/schema/field_numbers.h"
 #include "sched/job/replica_end.h"
 #include "sched/needs/resolved.h"
 #include "sched/job/errand.h"
@@ -289,6 +292,8 @@ void sch__job_end_waiting_alone(struct sch_ev *ev, struct sch_job *j, uint32_t s
 	sch__due_clear(st, j);
 	j->end_state = (uint8_t)state;
 	j->end_usec = ev->now;
+	if (j->run)
+		j->run->recovery.silent_usec = 0;
 	j->end_pos = ev->at->pos;
 	sch__plan_clear(st, j);
 	if (state == JOB_CANCELLED && sch__since(st, SCH_LEVEL_STEP_ENDS)) /* It keeps its last reason. */
@@ -341,6 +346,8 @@ static void finish_requeued(struct sch_ev *ev, struct sch_job *j, uint32_t state
 		j->priority_fixed = false;
 	}
 	j->restarts--;
+	if (j->run->recovery.requeue_usec)
+		j->run->recovery.requeue_usec = j->restarts ? was->eligible_usec : 0;
 	sch__errands_add(ev, j, sch__mail_array_ended(ev, j));
 	j->start_usec = was->start_usec;
 	j->eligible_usec = was->eligible_usec;
@@ -393,6 +400,7 @@ void sch__job_finish_late(struct sch_ev *ev, struct sch_job *j, struct sch_run_e
 	int64_t earliest = j->run->resize_usec > sch__run_since(j) ? j->run->resize_usec : sch__run_since(j);
 	sch__job_move_end(st, j, end_usec > earliest ? end_usec : earliest);
 	j->end_pos = ev->at->pos;
+	j->run->recovery.silent_usec = 0;
 	j->run->finished_late = true;
 	sch__str_drop(st, &j->run->failed_node);
 	sch__str_set(st, &j->run->note, "finished while its batch host was not responding");
@@ -420,6 +428,8 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	bool next_cron_run = sch__since(st, SCH_LEVEL_BLAME) && !j->requeue_after && sch__cron_recurs(st, j);
 	struct sch_requeue_plan plan = next_cron_run ? (struct sch_requeue_plan){0} : sch__requeue_plan(ev, j);
 	count_run_time(st, j);
+	if (j->run && sch__since(st, SCH_LEVEL_REQUEUE_TIME))
+		j->run->recovery.requeue_usec = ev->now;
 	sch__job_set_state(ev, j, JOB_PENDING);
 	nodes_completing(st, j);
 	j->restarts++; /* Also without a run in between: each time it ends is a record of its own. */
@@ -494,6 +504,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__fault_forget(&run->recovery);
 	sch__recovery_set_xids(&run->recovery, NULL);
 	run->recovery.unlaunched = false;
+	run->recovery.silent_usec = 0;
 	sch__str_drop(st, &run->recovery.batch_host_name);
 	sch__str_drop(st, &run->recovery.name_at_start);
 	sch__gpu_records_free(st, run);
@@ -660,6 +671,84 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 
 /* ---- failure of nodes ---- */
 
+static int64_t varint_value(const struct mu_pb_field *field)
+{
+	const uint8_t *end = field->whole.data + field->whole.len;
+	uint64_t tag, value = 0;
+
+	(void)mu_varint_read(mu_varint_read(field->whole.data, end, &tag), end, &value);
+	return (int64_t)value;
+}
+
+static int64_t step_last_usec(const struct sch_step *s)
+{
+	struct mu_view rest = {s->bytes, s->len};
+	struct mu_pb_field field;
+	int64_t usec = 0;
+
+	while (mu_pb_next(&rest, &field)) {
+		if (field.number == PB_StepRow_start_usec || field.number == PB_StepRow_end_usec)
+			usec = MU_MAX(usec, varint_value(&field));
+		if (field.number == PB_StepRow_srun_lost && varint_value(&field))
+			return 0;
+	}
+	return usec;
+}
+
+int64_t sch__steps_last_usec(const struct sch_state *st, const struct sch_job *j)
+{
+	int64_t usec = 0;
+	uint8_t key[12];
+
+	sch__step_key(key, j->id, j->attempt, 0);
+	const struct sch_step *s = mu_map_seek(&st->steps, key, sizeof key, 0, NULL, NULL);
+
+	while (s && s->job == j->id && s->attempt == j->attempt) {
+		int64_t step_usec = s->step == MU_STEP_EXTERN ? 0 : step_last_usec(s);
+
+		usec = MU_MAX(usec, step_usec);
+		sch__step_key(key, j->id, j->attempt, s->step);
+		s = mu_map_seek(&st->steps, key, sizeof key, 1, NULL, NULL);
+	}
+	return usec;
+}
+
+/* The last sign of life of J's run if all of its nodes have stopped responding, and otherwise 0. */
+static int64_t last_contact_usec(const struct sch_state *st, const struct sch_job *j)
+{
+	int64_t usec = 0;
+
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		const struct sch_job *part = sch__het_part(st, j, k);
+
+		for (uint32_t i = 0; part && part->run && i < part->run->alloc_count; i++) {
+			const struct sch_node *n = part->run->alloc[i].node;
+
+			if (!n || !(n->row->flags & NODE_FLAG_NO_RESPOND) || !n->row->heard_usec)
+				return 0;
+			usec = MU_MAX(usec, n->row->heard_usec);
+		}
+	}
+	usec = MU_MAX(usec, sch__run_since(j) + 1);
+	return MU_MAX(usec, sch__steps_last_usec(st, j));
+}
+
+/* The run of J has just been given up. Nobody pays for the time in which the controllers waited for its nodes. */
+static void end_at_last_contact(struct sch_ev *ev, struct sch_job *j)
+{
+	int64_t usec = last_contact_usec(ev->st, j);
+
+	if (!usec)
+		return;
+	sch__job_backdate_end(ev, j, usec);
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *part = sch__het_part(ev->st, j, k);
+
+		if (part && part->state == JOB_COMPLETING && part->end_pos == ev->at->pos)
+			part->run->recovery.silent_usec = ev->now - part->end_usec;
+	}
+}
+
 void sch__job_node_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n)
 {
 	struct sch_alloc *a = sch__alloc_on(j, j->attempt, n);
@@ -681,6 +770,8 @@ void sch__job_node_failed(struct sch_ev *ev, struct sch_job *j, const struct sch
 				     mu_arena_printf(ev->arena, "node %s failed", n->row->name));
 		sch__loss_record(ev, j, n);
 		sch__job_ending(ev, j, SCH_END_NODE_LOST);
+		if (sch__since(ev->st, SCH_LEVEL_LAST_CONTACT))
+			end_at_last_contact(ev, j);
 	} else {
 		sch__loss_revise_end(ev, j, a);
 	}

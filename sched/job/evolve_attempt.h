@@ -42,5 +42,8 @@ void sch__steps_close(struct sch_ev *ev, struct sch_job *j);
 int sch__step_load(struct sch_state *st, const Mu__StepRow *row);
 /* Asserts that sched/record/job_transitions.h allows the change. */
 void sch__job_set_state(struct sch_ev *ev, struct sch_job *j, uint32_t state);
+/* The latest time in the stored steps of J's run, apart from the extern step and guessed ends. 0: there is none.
+ * It walks those steps, but unpacks none. */
+int64_t sch__steps_last_usec(const struct sch_state *st, const struct sch_job *j);
 
 #endif

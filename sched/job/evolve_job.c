@@ -50,10 +50,19 @@ bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j)
 	return ev->author->operator_ || ev->author->uid == j->who->uid;
 }
 
+static bool coordinates_job(const struct sch_state *st, const Mu__Author *a, const struct sch_job *j)
+{
+	return j->assoc && sch__coordinates(st, a->user, sch__text(j->account));
+}
+
 bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct sch_job *j)
 {
-	return a->operator_ || a->uid == j->who->uid ||
-	       (j->assoc && sch__coordinates(st, a->user, sch__text(j->account)));
+	return a->operator_ || a->uid == j->who->uid || coordinates_job(st, a, j);
+}
+
+bool sch__may_manage(const struct sch_ev *ev, const struct sch_job *j)
+{
+	return sch__since(ev->st, SCH_LEVEL_COORDINATOR_JOBS) && coordinates_job(ev->st, ev->author, j);
 }
 
 /* ---- submission ---- */
@@ -646,7 +655,7 @@ void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 static int check_suspend(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 {
 	const struct sch_alloc *busy;
-	if (!ev->author->operator_)
+	if (!ev->author->operator_ && !sch__may_manage(ev, j))
 		return sch__refuse(err, MU_EPERM);
 	if (j->state == JOB_PENDING || sch__awaits_next_run(ev->st, j))
 		return sch__refuse(err, MU_EPENDING);

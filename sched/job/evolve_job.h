@@ -8,9 +8,10 @@
 void sch__waiting_reason(struct sch_ev *ev, struct sch_job *j);
 
 bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j); /* its owner, and operators */
-/* Coordinators of its account may cancel, hold and requeue it too. They may not change it: its files are
- * opened with its owner's rights. */
+/* Coordinators of its account may cancel, hold and requeue it too. */
 bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct sch_job *j);
+/* Whether the author coordinates its account, and so may suspend it, resume it, and change when and how long it runs. */
+bool sch__may_manage(const struct sch_ev *ev, const struct sch_job *j);
 /* The code with which J's state refuses a signal or the cancellation of a step, or 0. As in Slurm, it is the answer to
  * every user. */
 int sch__signal_refusal_by_state(const struct sch_state *st, const Mu__JobSignal *s, const struct sch_job *j);

@@ -549,6 +549,34 @@ static int check_node_gpus(const struct sch_ev *ev, const struct sch_job *j, str
 	return 0;
 }
 
+/* A coordinator changes nothing that decides what the job does with its owner's rights, such as the names of its files. */
+static bool is_for_coordinators(const struct change *c)
+{
+	const ProtobufCMessageDescriptor *d = c->spec.base.descriptor;
+
+	for (unsigned i = 0; i < d->n_fields; i++) {
+		switch (d->fields[i].id) {
+		case PB_JobSpec_begin_usec:
+		case PB_JobSpec_comment:
+		case PB_JobSpec_nice:
+		case PB_JobSpec_priority:
+		case PB_JobSpec_qos:
+		case PB_JobSpec_time_limit_sec:
+		case PB_JobSpec_time_min_sec:
+			break;
+		default:
+			if (changes(c, &d->fields[i]))
+				return false;
+		}
+	}
+	return !c->asked->has_cpus && !c->asked->has_array_throttle;
+}
+
+static bool sets_priority(const struct sch_state *st, const struct change *c)
+{
+	return c->spec.priority && sch__since(st, SCH_LEVEL_SET_PRIORITY);
+}
+
 static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct mu_err *err)
 {
 	struct sch_job requeued;
@@ -557,7 +585,7 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 		requeued = sch__next_run_view(j);
 		j = &requeued;
 	}
-	if (!sch__may_act(ev, j))
+	if (!sch__may_act(ev, j) && !(sch__may_manage(ev, j) && is_for_coordinators(c)))
 		return sch__refuse(err, MU_EPERM);
 	if (mu_job_state_ended(j->state) || j->state == JOB_COMPLETING)
 		return sch__refuse(err, MU_EALREADYDONE);
@@ -569,6 +597,8 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	if (j->state != JOB_PENDING && c->spec.ntasks == j->ntasks && sch__since(ev->st, SCH_LEVEL_UPDATE_CHECKS))
 		SCH_SET(&c->spec, ntasks, 0); /* It has that many already. */
 	drop_repeated_values(ev->st, j, old, &c->spec);
+	if (sets_priority(ev->st, c) && old->nice)
+		c->spec.has_nice = true; /* 0, unless the update has one */
 	merge(ev, c, old);
 	if (cleared(c->asked, PB_JobSpec_time_limit_sec) && !ev->author->operator_)
 		return sch__refuse(err, MU_EPERM); /* No limit is a longer one. */
@@ -645,7 +675,8 @@ static uint32_t new_priority(struct sch_ev *ev, struct sch_job *j, const struct 
 		return sch__job_priority_again(ev->st, j, &spec);
 	spec.hold = c->spec.hold;
 	spec.has_priority = c->spec.has_priority;
-	return sch__priority(ev->st, j, &spec, ev->author->operator_);
+	/* check_rights has bounded an owner's. */
+	return sch__priority(ev->st, j, &spec, ev->author->operator_ || sets_priority(ev->st, c));
 }
 
 /* Whose hold it is, should J be held after the change. */

@@ -85,7 +85,7 @@ static const char *failed_check(const struct sch_state *st, const struct sch_job
 	if (!*mu_conf_Epilog(config) && !*mu_conf_HealthCheckProgram(config))
 		return NULL;
 	if (sch__resume_is_checking(j) && check_may_have_drained(config, n) && !prolog_has_drained(n) &&
-	    n->row->reason_usec >= j->end_usec - REPORT_DELAY_SEC * SCH_USEC)
+	    n->row->reason_usec >= sch__closed_usec(j) - REPORT_DELAY_SEC * SCH_USEC)
 		return n->row->reason;
 	return NULL;
 }

@@ -118,6 +118,15 @@ static struct sch_part *stand_in(const struct sch_state *st, struct sch_part *p)
 	return p;
 }
 
+static struct sch_part *reservation_part(const struct sch_state *st, const Mu__JobSpec *spec)
+{
+	if (!spec->reservation || !sch__since(st, SCH_LEVEL_RESERVATION_PARTITION))
+		return NULL;
+	const struct sch_resv *r = sch__resv(st, spec->reservation);
+
+	return r && r->row->partition ? sch__part(st, r->row->partition) : NULL;
+}
+
 static int find_parts(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_scope *scope,
 		      struct sch_want *ret, struct mu_err *err)
 {
@@ -135,6 +144,10 @@ static int find_parts(const struct sch_state *st, const Mu__JobSpec *spec, const
 		if (!twice)
 			ret->part[ret->part_count++] = p;
 	}
+	struct sch_part *reserved = spec->n_partition ? NULL : reservation_part(st, spec);
+
+	if (reserved)
+		ret->part[ret->part_count++] = stand_in(st, reserved);
 	for (uint32_t i = 0; i < st->part_count && !spec->n_partition; i++)
 		if (st->part[i]->row->conf->is_default && !ret->part_count)
 			ret->part[ret->part_count++] = stand_in(st, st->part[i]);

@@ -9,6 +9,7 @@
 #include "sched/job/step_parts.h"
 #include "sched/outcome.h"
 #include "sched/state/queue.h"
+#include "sched/state/recovery.h"
 #include "sched/state/room.h"
 
 enum { SIGNAL_KILL = 9, SIGNAL_TERM = 15 };
@@ -260,7 +261,7 @@ static void judge_given_up(const struct inquiry *q, Mu__RunOutcome *outcome)
 
 	if (!sch__job_interrupted(j) || !sch__job_is_batch(q->st, j) || blames_other_node)
 		return;
-	if (!ended_by_itself(q) || may_follow_signal(q, j->end_usec) ||
+	if (!ended_by_itself(q) || may_follow_signal(q, sch__closed_usec(j)) ||
 	    sch__end_decide(q->st, j, cause).requeue)
 		return;
 	set_effect(outcome, MU__RUN_OUTCOME__EFFECT__FINISHED_LATE, cause);

@@ -2,8 +2,6 @@
 #include "sched/job/step_parts.h"
 
 #include "proto/base/min_max.h"
-#include "proto/base/varint.h"
-#include "proto/schema/field_numbers.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "sched/job/evolve_attempt.h"
@@ -18,48 +16,6 @@ Mu__StepRow *sch__step_row(const struct sch_state *st, const struct sch_job *j, 
 	const struct sch_step *s = mu_map_get(&st->steps, key, sizeof key);
 
 	return s ? (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, s->bytes, s->len, arena) : NULL;
-}
-
-static int64_t varint_value(const struct mu_pb_field *field)
-{
-	const uint8_t *end = field->whole.data + field->whole.len;
-	uint64_t tag, value = 0;
-
-	(void)mu_varint_read(mu_varint_read(field->whole.data, end, &tag), end, &value);
-	return (int64_t)value;
-}
-
-static int64_t step_last_usec(const struct sch_step *s)
-{
-	struct mu_view rest = {s->bytes, s->len};
-	struct mu_pb_field field;
-	int64_t usec = 0;
-
-	while (mu_pb_next(&rest, &field)) {
-		if (field.number == PB_StepRow_start_usec || field.number == PB_StepRow_end_usec)
-			usec = MU_MAX(usec, varint_value(&field));
-		if (field.number == PB_StepRow_srun_lost && varint_value(&field))
-			return 0;
-	}
-	return usec;
-}
-
-int64_t sch__steps_last_usec(const struct sch_state *st, const struct sch_job *j)
-{
-	int64_t usec = 0;
-	uint8_t key[12];
-
-	sch__step_key(key, j->id, j->attempt, 0);
-	const struct sch_step *s = mu_map_seek(&st->steps, key, sizeof key, 0, NULL, NULL);
-
-	while (s && s->job == j->id && s->attempt == j->attempt) {
-		int64_t step_usec = s->step == MU_STEP_EXTERN ? 0 : step_last_usec(s);
-
-		usec = MU_MAX(usec, step_usec);
-		sch__step_key(key, j->id, j->attempt, s->step);
-		s = mu_map_seek(&st->steps, key, sizeof key, 1, NULL, NULL);
-	}
-	return usec;
 }
 
 /* The job's first node has ended the step with its own tasks. A node's clock may be ahead. */

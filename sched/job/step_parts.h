@@ -17,10 +17,6 @@ void sch__step_enclose_part(struct sch_ev *ev, struct sch_job *j, uint32_t attem
 Mu__StepRow *sch__step_row(const struct sch_state *st, const struct sch_job *j, uint32_t attempt,
 			   uint32_t step, struct mu_arena *arena);
 
-/* The latest time in the stored steps of J's run, apart from the extern step and guessed ends. 0: there is none.
- * It walks those steps, but unpacks none. */
-int64_t sch__steps_last_usec(const struct sch_state *st, const struct sch_job *j);
-
 enum { SCH_OOM_SIGNAL = 125 }; /* in the status of a step or job that ran out of memory */
 
 #endif

@@ -14,6 +14,20 @@ bool sch__account_rights_are_strict(const struct sch_state *st)
 	       !mu_list_has(mu_conf_MusterAccountRights(sch__conf(st)), "wide");
 }
 
+/* Whether the flag UsersAreCoords holds for the account of A. */
+static bool users_coordinate(const struct sch_state *st, const struct sch_assoc *a)
+{
+	for (; a; a = a->parent) {
+		const struct sch_account *account = sch__account(st, a->row->account);
+
+		if (account && account->row->users_are_coords)
+			return true;
+		if (!sch__since(st, SCH_LEVEL_INHERITED_COORDINATORS))
+			break;
+	}
+	return false;
+}
+
 bool sch__coordinates(const struct sch_state *st, const char *user, const char *account)
 {
 	const struct sch_assoc *a = user && account ? sch__assoc_at(st, account, NULL, NULL) : NULL;
@@ -21,7 +35,7 @@ bool sch__coordinates(const struct sch_state *st, const char *user, const char *
 	for (; a; a = a->parent) {
 		const struct sch_account *acct = sch__account(st, a->row->account);
 
-		if (acct && acct->row->users_are_coords && sch__assoc_at(st, a->row->account, user, NULL))
+		if (sch__assoc_at(st, a->row->account, user, NULL) && users_coordinate(st, a))
 			return true;
 		for (size_t i = 0; acct && i < acct->row->n_coordinator; i++)
 			if (strcmp(acct->row->coordinator[i], user) == 0)
@@ -34,12 +48,9 @@ bool sch__coordinates_any(const struct sch_state *st, const char *user)
 {
 	const struct sch_assoc *a = NULL;
 
-	while ((a = sch__mention_next(st, SCH_MENTION_USER, user, SCH_ROW_ASSOC, a))) {
-		const struct sch_account *account = sch__account(st, a->row->account);
-
-		if (!a->row->partition && account && account->row->users_are_coords)
+	while ((a = sch__mention_next(st, SCH_MENTION_USER, user, SCH_ROW_ASSOC, a)))
+		if (!a->row->partition && users_coordinate(st, a))
 			return true;
-	}
 	return sch__mention_next(st, SCH_MENTION_COORDINATOR, user, SCH_ROW_ACCOUNT, NULL) != NULL;
 }
 

@@ -7,6 +7,7 @@
 #include "proto/base/hash.h"
 #include "sched/policy/account_rows.h"
 #include "sched/record/intern.h"
+#include "sched/record/require_level.h"
 #include "sched/state/account.h"
 #include "sched/state/digest.h"
 #include "sched/state/licence.h"
@@ -169,6 +170,8 @@ int sch__catalog_check(const struct sch_state *st, const Mu__Author *author, boo
 		return mu_fail(err, MU_EINVAL, "A change to the accounting catalog must name one record");
 	if (!is_allowed(st, author, coordinator, c))
 		return mu_fail(err, MU_EPERM, "%s", mu_strerror(MU_EPERM));
+	if (c->job && c->job->extra && sch__require_level(st, SCH_LEVEL_EDIT_EXTRA, "Extra", err))
+		return err->code;
 	/* Leaves room for renaming the user. */
 	if (strlen(change_key(arena, c)) > SCH_KEY_MAX - SCH_CATALOG_NAME_MAX)
 		return mu_fail(err, MU_ELIMIT, "The names in \"%.64s...\" are longer than %d bytes together",
@@ -358,6 +361,22 @@ static void put_resource(struct sch_ev *ev, Mu__CatalogRow *blank, const Mu__Res
 	blank->resource = NULL;
 }
 
+static void set_extra(Mu__JobSpec *spec, char *text, struct mu_arena *arena)
+{
+	Mu__Hint **hints = mu_arena_alloc(arena, (spec->n_hint + 1) * sizeof(Mu__Hint *));
+	Mu__Hint extra = MU__HINT__INIT;
+	size_t count = 0;
+
+	for (size_t i = 0; i < spec->n_hint; i++)
+		if (!sch__same(spec->hint[i]->name, "extra"))
+			hints[count++] = spec->hint[i];
+	extra.name = (char *)"extra";
+	extra.value = text;
+	hints[count++] = mu_arena_dup(arena, &extra, sizeof extra);
+	spec->hint = hints;
+	spec->n_hint = count;
+}
+
 /* A job that is still in the state would write its record again, so it takes the new values too. */
 static void edit_live_job(struct sch_ev *ev, const Mu__JobEdit *p)
 {
@@ -370,6 +389,8 @@ static void edit_live_job(struct sch_ev *ev, const Mu__JobEdit *p)
 	spec->comment = p->comment ? p->comment : spec->comment;
 	spec->admin_comment = p->admin_comment ? p->admin_comment : spec->admin_comment;
 	spec->wckey = p->wckey ? p->wckey : spec->wckey;
+	if (p->extra)
+		set_extra(spec, p->extra, ev->arena);
 	struct sch_spec *packed = sch__spec(ev->st, spec);
 
 	sch__spec_drop(ev->st, &j->spec);
@@ -395,6 +416,7 @@ static void put_job(struct sch_ev *ev, Mu__CatalogRow *blank, const Mu__JobEdit 
 	edit.admin_comment = p->admin_comment ? p->admin_comment : before->admin_comment;
 	edit.system_comment = p->system_comment ? p->system_comment : before->system_comment;
 	edit.wckey = p->wckey ? p->wckey : before->wckey;
+	edit.extra = p->extra ? p->extra : before->extra;
 	edit.has_derived_status = p->has_derived_status || before->has_derived_status;
 	edit.derived_status = (p->has_derived_status ? p : before)->derived_status & 0xffff;
 	SCH_SET(&edit, pos, ev->at->pos);

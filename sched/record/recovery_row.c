@@ -77,6 +77,8 @@ void sch__recovery_row(const struct sch_recovery *recovery, Mu__JobRow *row)
 	row->batch_host_name = (char *)sch__text(recovery->batch_host_name);
 	row->name_at_start = (char *)sch__text(recovery->name_at_start);
 	SCH_SET(row, earlier_run_usec, recovery->earlier_run_usec);
+	SCH_SET(row, requeue_usec, recovery->requeue_usec);
+	SCH_SET(row, silent_usec, recovery->silent_usec);
 }
 
 void sch__recovery_load(struct sch_state *st, struct sch_job *j, const Mu__JobRow *row)
@@ -95,6 +97,8 @@ void sch__recovery_load(struct sch_state *st, struct sch_job *j, const Mu__JobRo
 	    .batch_host_name = sch__str(st, row->batch_host_name),
 	    .name_at_start = sch__str(st, row->name_at_start),
 	    .earlier_run_usec = row->earlier_run_usec,
+	    .requeue_usec = row->requeue_usec,
+	    .silent_usec = row->silent_usec,
 	};
 	sch__recovery_keep_until(st, j, mu_job_state_ended(row->state) ? 0 : row->keep_until_usec);
 	sch__recovery_verdict_at(st, j, row->state == JOB_COMPLETING ? row->verdict_usec : 0);

@@ -23,6 +23,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
+#include "sched/state/recovery.h"
 #include "sched/state/resv.h"
 #include "sched/state/service.h"
 #include "sched/state/tally.h"
@@ -341,7 +342,7 @@ static void keep_array_record(struct sch_state *st, uint32_t id)
 	uint8_t key[12];
 	if (!j || !holds_array_id(j) || !sch__since(st, SCH_LEVEL_COMMANDS))
 		return;
-	sch__pair_key(key, j->end_usec, j->id);
+	sch__pair_key(key, sch__closed_usec(j), j->id);
 	if (j->array->refs > 1 && mu_map_del(&st->tombs, key, sizeof(key))) {
 		j->outlives_tasks = true;
 	} else if (j->array->refs == 1 && j->outlives_tasks) {
@@ -422,7 +423,7 @@ void sch__tomb_in(struct sch_state *st, struct sch_job *j)
 		struct sch_job *m = sch__het_part(st, j, k);
 		if (!m)
 			continue;
-		sch__pair_key(key, m->end_usec, m->id);
+		sch__pair_key(key, sch__closed_usec(m), m->id);
 		if (!mu_map_get(&st->tombs, key, sizeof(key)) && !(holds_array_id(m) && m->outlives_tasks))
 			st->tomb_tasks += sch__job_size(m);
 		mu_map_put(&st->tombs, key, sizeof(key), m);
@@ -435,7 +436,7 @@ void sch__tomb_in(struct sch_state *st, struct sch_job *j)
 void sch__tomb_out(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[12];
-	sch__pair_key(key, j->end_usec, j->id);
+	sch__pair_key(key, sch__closed_usec(j), j->id);
 	if (!mu_map_del(&st->tombs, key, sizeof(key)) && !(holds_array_id(j) && j->outlives_tasks))
 		return;
 	j->outlives_tasks = false;
@@ -448,7 +449,7 @@ void sch__tomb_shrink(struct sch_state *st, const struct sch_job *j, uint32_t ta
 
 	if (!mu_job_state_ended(j->state) || !sch__since(st, SCH_LEVEL_ENDED_SPLIT))
 		return;
-	sch__pair_key(key, j->end_usec, j->id);
+	sch__pair_key(key, sch__closed_usec(j), j->id);
 	if (mu_map_get(&st->tombs, key, sizeof(key)) || (holds_array_id(j) && j->outlives_tasks))
 		st->tomb_tasks -= tasks;
 }
@@ -457,7 +458,7 @@ bool sch__purge_oldest(struct sch_ev *ev, int64_t ended_until_usec)
 {
 	struct sch_state *st = ev->st;
 	struct sch_job *j = mu_map_seek(&st->tombs, NULL, 0, 0, NULL, NULL);
-	if (!j || j->end_usec > ended_until_usec || !sch__work_left(st) ||
+	if (!j || sch__closed_usec(j) > ended_until_usec || !sch__work_left(st) ||
 	    sch__work_about(st, MU__WORK_KIND__WORK_DEPENDENTS, j->id))
 		return false;
 	if (sch__interim_save(ev, &j->rec))

@@ -17,6 +17,12 @@ static inline bool sch__fault_is(const struct sch_job *j, Mu__FaultKind kind)
 	return j->run && j->run->recovery.fault && j->run->recovery.fault->kind == kind;
 }
 
+/* When the controllers ended the last run of J. That is after its End if they had waited for silent nodes. */
+static inline int64_t sch__closed_usec(const struct sch_job *j)
+{
+	return j->end_usec + (j->run ? j->run->recovery.silent_usec : 0);
+}
+
 static inline bool sch__resume_is_checking(const struct sch_job *j)
 {
 	return j->run && j->run->recovery.phase == MU__RESUME_PHASE__RESUME_CHECKING;

@@ -309,11 +309,14 @@ def with_all_coordinators(lines):
     accounts = {row[0]: row for row in (line.split(" ", 1)[1].split("|") for line in lines if line.startswith("account "))}
     parents = {row[0]: row[3] for row in associations if not row[1]}
 
+    def has_flag(name):
+        return bool(name) and (accounts[name][4] == "UsersAreCoords" or has_flag(parents[name]))
+
     def coordinators(name):
         if not name:
             return set()
         found = set(accounts[name][3].split(",")) | coordinators(parents[name])
-        if accounts[name][4] == "UsersAreCoords":
+        if has_flag(name):
             found |= {row[1] for row in associations if row[0] == name}
         return found - {""}
     return [line for line in lines if not line.startswith("account ")] + [
@@ -357,9 +360,6 @@ def random_changes(t, is_return):
             command = random_change(rng, shown, s.cluster if is_return else "site")
             # For root, Slurm hangs on a parent, refuses an empty list, and shows fewer of the coordinators that follow from others.
             if re.match("modify account root set (parent=|QOS=$|Flags=Users)|add coordinator account=root", command):
-                continue
-            # Slurm also makes coordinators of the users who join an account below one with this flag, and Muster does not.
-            if is_return and command.endswith("Flags=UsersAreCoords"):
                 continue
             # When an account moves in Slurm, those below it keep the coordinators of the old place.
             moved = re.match(r"modify account (\w+) set parent=", command)

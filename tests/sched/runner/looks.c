@@ -5,7 +5,9 @@
 #include "proto/value/array.h"
 #include "proto/value/power.h"
 #include "proto/value/service.h"
+#include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
+#include "proto/value/submit_time.h"
 #include "proto/value/why.h"
 #include "sched/drain_status.h"
 #include "sched/why.h"
@@ -125,6 +127,8 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		 {"plan", relative(s, j->plan_start_usec)},
 		 {"plannodes", j->plan_nodes ? j->plan_nodes : "none"},
 		 {"eligible", relative(s, j->eligible_usec)},
+		 {"submit", relative(s, mu_job_submit_usec(j))},
+		 {"extra", mu_spec_hint(j->spec, "extra")},
 		 {"preempted", relative(s, j->preempt_usec)},
 		 {"reclaim", relative(s, j->reclaim_usec)},
 		 {"reclaimed_for", j->reclaimed_for},
