@@ -10,7 +10,7 @@ query_lib = static_library('mu_query', files(
     'read/gpus.c', 'read/queue_excerpt.c',
     'read/rollup_builder.c', 'read/rollup_codec.c', 'read/rollup_walk.c',
     'read/admin_level.c', 'read/dependency.c', 'read/assoc_subset.c', 'read/partial_state.c', 'read/quota_usage.c', 'read/usage_reservations.c', 'read/node_billing.c', 'read/usage_row.c', 'read/phase_nodes.c', 'read/quotas.c', 'read/recurring.c', 'read/events.c',
-    'read/trace.c',
+    'read/shown.c', 'read/trace.c',
     'check/check.c', 'check/compact.c', 'check/rescue.c',
     'audit/audit.c', 'audit/dump.c', 'audit/history.c',
   ),

@@ -189,6 +189,11 @@ int muster_budget(struct cli *c, size_t count, char **words)
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
+	if (count && !rows[0]->with_budgets) {
+		cli_error(c,
+			  "the controller is too old to list budgets; upgrade it to release 0.8.0 or later");
+		return 1;
+	}
 	struct budgets list = list_budgets(rows, count, &c->arena);
 
 	if (json)

@@ -89,6 +89,17 @@ void cli_job_tasks(const Mu__JobRow *j, struct mu_buf *out)
 	put_tasks(j, j->state == JOB_PENDING ? j->array_throttle : 0, out);
 }
 
+/* The only task of an array keeps its brackets until it starts, like any tasks that wait together. */
+static bool waits_as_whole_array(const Mu__JobRow *j)
+{
+	MU_CLEANUP(mu_tasks_free) struct mu_tasks tasks = {0};
+	const char *text = cli_job_spec(j)->array;
+
+	if (j->state != JOB_PENDING || j->restarts || j->id != j->array_job || !text)
+		return false;
+	return !mu_tasks_parse(text, UINT32_MAX, &tasks, NULL) && tasks.total == 1;
+}
+
 void cli_job_name(const Mu__JobRow *j, struct mu_buf *out)
 {
 	if (j->het_job) {
@@ -98,9 +109,11 @@ void cli_job_name(const Mu__JobRow *j, struct mu_buf *out)
 	cli_put_number(out, cli_job_family(j));
 	if (!j->array_job)
 		return;
-	mu_buf_str(out, j->has_array_task ? "_" : "_[");
+	bool has_brackets = !j->has_array_task || waits_as_whole_array(j);
+
+	mu_buf_str(out, has_brackets ? "_[" : "_");
 	cli_job_tasks(j, out);
-	if (!j->has_array_task)
+	if (has_brackets)
 		mu_buf_str(out, "]");
 }
 

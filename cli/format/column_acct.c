@@ -21,6 +21,7 @@
 #include "proto/value/spec_hints.h"
 #include "proto/value/prolog_status.h"
 #include "proto/value/states.h"
+#include "proto/value/submit_time.h"
 #include "proto/value/usage.h"
 
 #define GET(column) static void get_##column(const struct cli_cell *c, struct mu_buf *out)
@@ -234,7 +235,7 @@ GET(end)
 }
 GET(submit)
 {
-	put_date(out, is_step(c) ? c->step->start_usec : c->job->submit_usec);
+	put_date(out, is_step(c) ? c->step->start_usec : mu_job_submit_usec(c->job));
 }
 GET(eligible)
 {

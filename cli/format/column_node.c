@@ -8,6 +8,7 @@
 #include "cli/format/column.h"
 #include "proto/base/bits.h"
 #include "proto/base/map.h"
+#include "proto/base/min_max.h"
 #include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
 #include "proto/config/node_figures.h"
@@ -619,7 +620,7 @@ void cli_group_cpus(const struct cli_group *g, size_t ret[4])
 {
 	for (size_t i = 0; i < g->count; i++) {
 		const Mu__NodeRow *n = g->node[i];
-		uint32_t cpus = cli_node_cpus(n), used = n->alloc_cpus < cpus ? n->alloc_cpus : cpus;
+		uint32_t cpus = cli_node_cpus(n), used = MU_MIN(n->alloc_cpus - MU_MIN(n->alloc_cpus, n->completing_cpus), cpus);
 		bool other = n->base_state != NODE_IDLE || n->flags & NODE_FLAG_DRAIN;
 
 		ret[3] += cpus;

@@ -11,6 +11,7 @@
 #include "cli/format/sluid.h"
 #include "proto/value/service.h"
 #include "proto/value/states.h"
+#include "proto/value/submit_time.h"
 
 enum type {
 	TYPE_TEXT,

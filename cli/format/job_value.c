@@ -105,7 +105,7 @@ void job_put_dependency(const Mu__JobRow *job, struct mu_buf *out)
 	const char *text = cli_job_spec(job)->dependency;
 
 	if (text && *text)
-		mu_depends_show(text, job->depend_state, &arena, out);
+		mu_depends_show(text, job->depend_state, job->depend_array, job->n_depend_array, &arena, out);
 }
 
 /* Whether a node has yet to confirm a failure, which becomes NODE_FAIL if that node turns out to be lost. */
@@ -156,6 +156,10 @@ static int64_t future_begin_usec(const struct cli_cell *cell)
 
 int64_t job_eligible_usec(const struct cli_cell *cell)
 {
+	bool is_held = cell->job->reason == REASON_JobHeldAdmin || cell->job->reason == REASON_JobHeldUser;
+
+	if (is_held && cell->job->state == JOB_RUNNING)
+		return 0;
 	return waits_for_dependency(cell->job) ? future_begin_usec(cell) : cell->job->eligible_usec;
 }
 

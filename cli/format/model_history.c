@@ -15,6 +15,7 @@
 #include "proto/value/gpu_usage.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/spec_hints.h"
+#include "proto/value/submit_time.h"
 #include "proto/value/usage.h"
 
 enum { USEC_PER_SEC = 1000000, HOSTS_MAX = 1 << 20 };
@@ -322,7 +323,10 @@ static void put_outcome(struct mu_json *j, const Mu__JobRow *job)
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 
 	json_object(j, "state");
-	state(j, "current", job_accounting_state(job));
+	if (job_accounting_state(job) == JOB_REQUEUED) /* In Slurm, that is a flag of a pending job. */
+		cli_model_words(j, "current", "PENDING,REQUEUED");
+	else
+		state(j, "current", job_accounting_state(job));
 	json_text(j, "reason", cli_job_accounting_reason(job));
 	json_object_end(j);
 	exit_code(j, "exit_code", cli_job_exit_code(job), cli_job_exit_signal(job));
@@ -348,7 +352,7 @@ static void put_times(struct mu_json *j, const Mu__HistRow *row, int64_t now_use
 	json_object(j, "time");
 	json_number(j, "elapsed", cli_job_elapsed_sec(job, now_usec));
 	json_number(j, "eligible", job->eligible_usec / USEC_PER_SEC);
-	json_number(j, "submission", job->submit_usec / USEC_PER_SEC);
+	json_number(j, "submission", mu_job_submit_usec(job) / USEC_PER_SEC);
 	json_number(j, "start", job->start_usec / USEC_PER_SEC);
 	json_number(j, "end", cli_job_end(job) / USEC_PER_SEC);
 	json_number(j, "suspended", cli_job_suspended_sec(job, now_usec));

@@ -110,7 +110,7 @@ static int open_dependency(const Mu__JobRow *row, struct mu_arena *arena, struct
 	MU_CLEANUP(mu_buf_free) struct mu_buf shown = {0};
 
 	if (row->state == JOB_PENDING && row->spec->dependency)
-		mu_depends_show(row->spec->dependency, row->depend_state, arena, &shown);
+		mu_depends_show(row->spec->dependency, row->depend_state, NULL, 0, arena, &shown);
 	return move_depend_parse(shown.len ? (char *)shown.data : "", arena, ret, err);
 }
 

@@ -522,6 +522,7 @@ static int list_once(struct sinfo *s)
 	parts.has_what = nodes.has_what = 1;
 	parts.what = MU__WHAT__WHAT_PARTITIONS;
 	nodes.what = MU__WHAT__WHAT_NODES;
+	nodes.has_with_job_effects = nodes.with_job_effects = true;
 	if (cli_query_all(s->cli, &parts, &mu__partition_row__descriptor, &rows, &count, &err))
 		return load_error(s->cli, &err);
 	s->partition = (Mu__PartitionRow **)rows;

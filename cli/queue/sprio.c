@@ -343,6 +343,10 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 	}
 	if (cli_model_wanted(&args))
 		return print_model(c, weights ? "weights" : "jobs", &format, rows, n);
+	if (!n && (ask.n_job || ask.n_uid)) {
+		puts("Unable to find jobs matching user/id(s) specified");
+		return 0;
+	}
 	if (!cli_args_has(&args, OPT_noheader))
 		cli_table_heading(&format, &out);
 	for (size_t i = 0; i < n; i++)

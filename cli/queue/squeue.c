@@ -31,6 +31,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
+#include "proto/value/submit_time.h"
 
 #define FORMAT_SHORT "%.18i %.9P %.8j %.8u %.2t %.10M %.6D %R"
 #define FORMAT_LONG "%.18i %.9P %.8j %.8u %.8T %.10M %.9l %.6D %R"
@@ -138,7 +139,7 @@ static bool number_of(const struct squeue *q, char letter, const struct cli_cell
 		*ret = unset_last(job_start_usec(cell));
 		return true;
 	case 'V':
-		*ret = j->submit_usec;
+		*ret = mu_job_submit_usec(j);
 		return true;
 	case 'e':
 		*ret = job_end_usec(cell);
@@ -439,6 +440,8 @@ static void list_row(void *arg, struct mu_view row)
 		return;
 	}
 	cli_job_derive_next_run(j, &l->scratch);
+	if (j->array_throttle && cli_args_has(q->args, OPT_only_job_state))
+		j->array_throttle = 0;
 	j = cli_job_named(&l->scratch, j, q->id, q->ids);
 	if (!j || !wanted(q, j))
 		return;
@@ -481,7 +484,7 @@ static void print_list(const struct cli *c, const struct squeue_list *l)
 /* An unknown id alone is an error; among several, also where one is written twice, it is none. */
 static bool nobody_knows(const struct squeue *q, int rc)
 {
-	bool lenient = q->ids > 1 || cli_args_has(q->args, OPT_only_job_state) || (q->ids && q->id->has_step);
+	bool lenient = q->ids > 1 || cli_args_has(q->args, OPT_only_job_state) || q->steps || (q->ids && q->id->has_step);
 
 	return rc == MU_EJOBID && lenient;
 }

@@ -328,7 +328,7 @@ static int show_job(struct sstat *s, const struct cli_job_id *id, uint32_t numbe
 	s->count = 0;
 	if (rc)
 		cli_error(s->cli, "%s", err.text);
-	return rc && (rc != MU_EJOBID || !job.row); /* A job without the step is no failure. */
+	return rc && rc != MU_EJOBID && rc != MU_EPERM; /* As in Slurm, nothing to show is no failure. */
 }
 
 /* The jobs that have started, of the array with this ID. None if it is no array's. */

@@ -77,20 +77,10 @@ static void remove_marked(struct mgr *m, const struct mu_map *last)
 	}
 }
 
-/* A coordinator removes associations, but not users. */
-static bool may_remove_users(struct mgr *m)
-{
-	const char *name = cli_user_name(&m->cli->arena, cli_uid());
-	const Mu__UserRow *caller = mgr_user(m, name);
-
-	return cli_uid() == 0 || (caller && caller->admin) ||
-	       (m->cli->conf.slurm_user && strcmp(m->cli->conf.slurm_user, name) == 0);
-}
-
 /* Fills the map LAST of remove_marked. */
 static void find_users_without_assocs(struct mgr *m, const struct mu_map *remaining, struct mu_map *ret)
 {
-	if (!may_remove_users(m))
+	if (!mgr_caller_is_operator(m))
 		return;
 	for (size_t i = 0; i < m->assocs; i++) {
 		char *user = m->assoc[i]->row->user;

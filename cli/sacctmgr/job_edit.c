@@ -86,6 +86,7 @@ int mgr_modify_jobs(struct mgr *m)
 	edit.comment = (char *)mgr_value(m, F_COMMENT, true);
 	edit.admin_comment = (char *)mgr_value(m, F_ADMIN_COMMENT, true);
 	edit.system_comment = (char *)mgr_value(m, F_SYSTEM_COMMENT, true);
+	edit.extra = (char *)mgr_value(m, F_EXTRA, true);
 	edit.wckey = (char *)mgr_value(m, F_WCKEY, true);
 	edit.has_derived_status = status != NULL;
 	edit.has_job = edit.has_uid = edit.has_attempt = edit.has_restarts = 1;

@@ -88,6 +88,7 @@ enum mgr_field {
 	F_LAST_CONSUMED,
 	F_ADMIN_COMMENT,
 	F_SYSTEM_COMMENT,
+	F_EXTRA,
 	F_EXIT_CODE,
 	F_LIMIT,
 	F_WITH_ASSOC, /* from here on switches, which have no value */
@@ -228,6 +229,8 @@ struct mgr_cluster *mgr_note_cluster(struct mgr *m, Mu__ClusterRecord *record);
 struct mgr_assoc *mgr_note_assoc(struct mgr *m, struct mgr_cluster *c, Mu__AssocRow *row);
 /* The active configuration, or NULL if no controller answers. */
 const Mu__Config *mgr_config(struct mgr *m);
+/* Whether the caller is root or SlurmUser, or has an AdminLevel. The records must be loaded. */
+bool mgr_caller_is_operator(struct mgr *m);
 void mgr_join(char *const *list, size_t n, struct mu_buf *out); /* sorted, with commas */
 
 /* ---- sacctmgr_tree.c: inheritance ---- */

@@ -7,6 +7,8 @@
 
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/caller.h"
+#include "cli/client/people.h"
 #include "cli/client/query.h"
 #include "proto/base/compare.h"
 #include "proto/config/conf.h"
@@ -472,6 +474,15 @@ void mgr_done(struct mgr *m)
 	mu_map_clear(&m->deleted);
 	mu_map_clear(&m->origins);
 	mu_buf_free(&m->report);
+}
+
+bool mgr_caller_is_operator(struct mgr *m)
+{
+	const char *name = cli_user_name(&m->cli->arena, cli_uid());
+	const Mu__UserRow *caller = mgr_user(m, name);
+
+	return cli_uid() == 0 || (caller && caller->admin) ||
+	       (m->cli->conf.slurm_user && strcmp(m->cli->conf.slurm_user, name) == 0);
 }
 
 const Mu__Config *mgr_config(struct mgr *m)

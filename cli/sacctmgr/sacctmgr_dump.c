@@ -190,6 +190,8 @@ int mgr_dump(struct mgr *m, char **words, size_t n)
 
 	if (mgr_load(m, &err))
 		return mgr_fail(m, &err);
+	if (!mgr_caller_is_operator(m))
+		return mgr_refuse(m->cli, " Only an operator can dump the accounts; use sacctmgr show.");
 	for (size_t i = 0; i < n; i++) {
 		size_t len = strcspn(words[i], "=");
 

@@ -56,6 +56,7 @@ static const struct {
 		{F_LAST_CONSUMED, "LastConsumed", 1},
 		{F_ADMIN_COMMENT, "AdminComment", 1},
 		{F_SYSTEM_COMMENT, "SystemComment", 1},
+		{F_EXTRA, "Extra", 5},
 		{F_EXIT_CODE, "DerivedExitCode DerivedEC", 1},
 		{F_WITH_ASSOC, "WithAssoc WithAssociations", 5},
 		{F_WITH_COORD, "WithCoordinators", 5},
@@ -105,7 +106,9 @@ static const struct {
 		   0, 0},
     [MGR_FEDERATION] = {F_NAME, 0, 0, 0},
     [MGR_JOB] = {F_ID, WINDOW | BIT(USER) | BIT(WCKEY),
-		 BIT(COMMENT) | BIT(ADMIN_COMMENT) | BIT(SYSTEM_COMMENT) | BIT(EXIT_CODE) | BIT(WCKEY), 0},
+		 BIT(COMMENT) | BIT(ADMIN_COMMENT) | BIT(SYSTEM_COMMENT) | BIT(EXTRA) | BIT(EXIT_CODE) |
+		     BIT(WCKEY),
+		 0},
     [MGR_PROBLEM] = {F_NAME, BIT(ACCOUNT) | BIT(USER), 0, 0},
     [MGR_QOS] = {F_QOS, BIT(DESCRIPTION) | BIT(ID) | BIT(PREEMPT_MODE), LIMITS, 0},
     [MGR_RESERVATION] = {F_NAME, WINDOW | BIT(NODE), 0, 0},
@@ -365,6 +368,33 @@ static void sort_condition(struct mgr *m, struct mgr_word *w)
 		      is_spelled(w) ? mu_compare_texts : by_text_in_any_case);
 }
 
+/* Slurm stores the partition of an association in lower case, and matches it in any. */
+static const char *spell_partitions(struct mgr *m, const char *list)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	size_t count;
+	char **name = cli_split(&m->cli->arena, list, &count);
+	const Mu__Config *config = count ? mgr_config(m) : NULL;
+
+	if (!config)
+		return list;
+	for (size_t i = 0; i < count; i++) {
+		const char *found = name[i];
+
+		for (size_t k = 0; k < config->n_partition; k++) {
+			if (strcasecmp(config->partition[k]->name, name[i]) != 0)
+				continue;
+			found = config->partition[k]->name;
+			if (strcmp(found, name[i]) == 0)
+				break;
+		}
+		mu_buf_printf(&text, "%s%s", i ? "," : "", found);
+	}
+	if (strcasecmp((char *)text.data, list) != 0) /* It has an empty name, or quotes. */
+		return list;
+	return mu_arena_strdup(&m->cli->arena, (char *)text.data);
+}
+
 void mgr_spell_names(struct mgr *m, enum mgr_entity e)
 {
 	for (struct mgr_word *w = m->word; w < m->word + m->words; w++) {
@@ -381,6 +411,8 @@ void mgr_spell_names(struct mgr *m, enum mgr_entity e)
 		}
 		if (text.len)
 			w->value = mu_arena_strdup(&m->cli->arena, (char *)text.data);
+		if (w->field == F_PARTITION)
+			w->value = spell_partitions(m, w->value);
 		if (w->field == F_ACTOR)
 			w->value = cli_with_login_names(&m->cli->arena, w->value);
 		sort_condition(m, w);

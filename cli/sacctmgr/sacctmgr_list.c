@@ -422,6 +422,8 @@ static int list(struct mgr *m, enum mgr_entity e)
 		return mgr_show_stats(m);
 	if (e != MGR_RUNAWAY)
 		return list_table(m, e);
+	if (!mgr_caller_is_operator(m))
+		return mgr_refuse(m->cli, " Only an operator can list runaway jobs.");
 	if (!m->model)
 		fprintf(m->cli->out, "Runaway Jobs: No runaway jobs found on cluster %s\n", m->local->name);
 	return 0;

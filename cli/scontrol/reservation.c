@@ -142,6 +142,31 @@ static const char *tres_of(struct mu_arena *a, const Mu__ReservationRow *r, uint
 			       g->type ? g->type : "", (unsigned long long)g->count);
 }
 
+/* The row lists CPUs, of which a core can have several. */
+static const char *core_ids(struct mu_arena *arena, const Mu__ReservationRow *r, size_t index, void **nodes,
+			    size_t node_count)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits cpus = {0}, cores = {0};
+	const char *list = r->cores[index]->cpu_list;
+	uint32_t threads = 1;
+
+	for (size_t i = 0; i < node_count; i++) {
+		const Mu__NodeRow *node = nodes[i];
+
+		if (node->threads_per_core && strcmp(node->name, r->cores[index]->node) == 0)
+			threads = node->threads_per_core;
+	}
+	if (threads == 1 || mu_bits_parse(&cpus, list, 65535))
+		return list;
+	for (uint32_t cpu = mu_bits_next(&cpus, 0); cpu != UINT32_MAX; cpu = mu_bits_next(&cpus, cpu + 1))
+		mu_bits_set(&cores, cpu / threads);
+	size_t size = mu_bits_count(&cores) * sizeof "65535," + 1;
+	char *text = mu_arena_alloc(arena, size);
+
+	mu_bits_print(&cores, text, size);
+	return text;
+}
+
 static void show_one(struct scontrol *s, const Mu__ReservationRow *r, void **nodes, size_t node_count)
 {
 	struct mu_arena *a = &s->cli->arena;
@@ -155,7 +180,8 @@ static void show_one(struct scontrol *s, const Mu__ReservationRow *r, void **nod
 	fprintf(s->cli->out, "%sNodes=%s NodeCnt=%u CoreCnt=%u Features=%s PartitionName=%s Flags=%s", sep,
 	       or_null(r->nodes), n, cores, or_null(r->features), or_null(r->partition), flags_of(a, r));
 	for (size_t i = 0; i < r->n_cores; i++)
-		fprintf(s->cli->out, "%s  NodeName=%s CoreIDs=%s", sep, r->cores[i]->node, r->cores[i]->cpu_list);
+		fprintf(s->cli->out, "%s  NodeName=%s CoreIDs=%s", sep, r->cores[i]->node,
+			core_ids(a, r, i, nodes, node_count));
 	fprintf(s->cli->out, "%sTRES=%s", sep, cpus ? tres_of(a, r, cpus) : "(null)");
 	fprintf(s->cli->out, "%sUsers=%s Groups=%s Accounts=%s Licenses=%s State=%s BurstBuffer=(null)", sep,
 	       names(a, r->user, r->n_user, r->deny_users), names(a, r->group, r->n_group, false),
@@ -185,7 +211,7 @@ static void put_json(struct mu_json *j, const struct cli *c, const Mu__Reservati
 	for (size_t i = 0; i < r->n_cores; i++) {
 		json_object(j, NULL);
 		json_text(j, "node", r->cores[i]->node);
-		json_text(j, "core", r->cores[i]->cpu_list);
+		json_text(j, "core", core_ids(&arena, r, i, nodes, node_count));
 		json_object_end(j);
 	}
 	json_array_end(j);
@@ -453,11 +479,9 @@ static int set_nodes(struct change *c, const char *value, char sign)
 {
 	struct mu_arena *a = &c->s->cli->arena;
 	struct mu_buf out = {0};
-	char **had = NULL, **named, **all;
-	size_t had_count = 0, n, count = 0;
+	char **had = NULL, **named = NULL, **all, *more = NULL, *less = NULL;
+	size_t had_count = 0, n = 0, count = 0, added = 0;
 
-	if (!sign && (*value == '+' || *value == '-'))
-		sign = *value++;
 	if (!*value && c->old && !sign) { /* The cluster chooses as many as it has. */
 		if (!c->row->has_node_cnt && c->old->nodes)
 			(void)mu_hostlist_expand(c->old->nodes, 1 << 20, a, &had, &had_count, NULL);
@@ -470,12 +494,23 @@ static int set_nodes(struct change *c, const char *value, char sign)
 		return 0;
 	c->place = true;
 	c->row->nodes = (char *)value;
-	if (!sign)
+	if (sign == '+')
+		more = (char *)value;
+	else if (sign == '-')
+		less = (char *)value;
+	else if (*value != '+' && *value != '-')
 		return 0;
-	if ((c->old && c->old->nodes &&
-	     mu_hostlist_expand(c->old->nodes, 1 << 20, a, &had, &had_count, NULL)) ||
-	    mu_hostlist_expand(value, 1 << 20, a, &named, &n, NULL))
+	else if (scontrol_split_signed_nodes(a, value, &more, &less, c->err))
+		return c->err->code;
+	/* NAMED has the added nodes, and then the removed ones. */
+	const char *both = more && less ? mu_arena_printf(a, "%s,%s", more, less) : NULL;
+
+	if ((c->old && c->old->nodes && mu_hostlist_expand(c->old->nodes, 1 << 20, a, &had, &had_count, NULL)) ||
+	    (more && mu_hostlist_expand(more, 1 << 20, a, &named, &added, NULL)) ||
+	    (less && mu_hostlist_expand(both ? both : less, 1 << 20, a, &named, &n, NULL)))
 		return mu_fail(c->err, MU_ENODENAME, "%s", mu_strerror(MU_ENODENAME));
+	if (!less)
+		n = added;
 	all = mu_arena_alloc(a, (n + had_count + 1) * sizeof *all);
 	for (size_t i = 0; i < had_count; i++) {
 		bool gone = false;
@@ -485,7 +520,7 @@ static int set_nodes(struct change *c, const char *value, char sign)
 		if (!gone)
 			all[count++] = had[i];
 	}
-	for (size_t i = 0; sign == '+' && i < n; i++)
+	for (size_t i = 0; i < added; i++)
 		all[count++] = named[i];
 	mu_hostlist_fold_sorted((const char *const *)all, count, &out);
 	c->row->nodes = mu_arena_strdup(a, out.data ? (const char *)out.data : "");
@@ -536,6 +571,8 @@ static int set_tres(struct change *c, const char *value)
 	char **words = cli_split(a, value, &n);
 	int rc = 0;
 
+	if (c->row->licenses && strcasestr(value, "license/"))
+		return mu_fail(c->err, MU_EINVAL, "Give licenses either in Licenses or in TRES.");
 	for (size_t i = 0; i < n && !rc; i++) {
 		char *eq = strchr(words[i], '=');
 

@@ -479,6 +479,7 @@ static const struct verb {
     {"listpids", 5, 0, 2, scontrol_listpids, "[JOB[.STEP] [NODE]]", "list the processes of jobs"},
     {"listjobs", 5, 0, 1, scontrol_listjobs, "[NODE]", "list the jobs that have steps on this host"},
     {"liststeps", 5, 0, 1, scontrol_liststeps, "[NODE]", "list the steps on this host"},
+    {"getent", 6, 0, 1, scontrol_getent, "[NODE]", "show the user and groups that nss_slurm gives each step on this host"},
     {"pidinfo", 3, 1, 1, scontrol_pidinfo, "PID", "show the job of a process and when it ends"},
     {"notify", 1, 2, MANY, scontrol_notify, "JOB MESSAGE", "write a message to a job's error output"},
     {"version", 2, 0, MANY, do_version, "", "print the version"},
@@ -496,7 +497,6 @@ static const struct verb {
 static const struct scontrol_absent absent[] = {
     {"abort", "stop the controller with its service manager"},
     {"getaddrs", "scontrol show node NAME shows a node's address"},
-    {"getent", "srun getent -s slurm passwd shows what nss_slurm tells a job"},
     {"gethost", "scontrol show node NAME shows a node's address"},
     {"checkpoint", "jobs are not checkpointed; requeue restarts a job from the beginning"},
 };
@@ -584,7 +584,7 @@ int cli_scontrol(struct cli *c, int argc, char **argv)
 	s.json = cli_model_wanted(&args);
 	s.history = cli_args_has(&args, OPT_history);
 	s.trail = cli_args_has(&args, OPT_trail);
-	s.all = cli_args_has(&args, OPT_all);
+	s.all = cli_args_has(&args, OPT_all) && !cli_args_has(&args, OPT_hide);
 	if ((cli_args_has(&args, OPT_at) && cli_set_at(c, cli_args_value(&args, OPT_at), &err)) ||
 	    cli_one_cluster(c, &args, &err))
 		return cli_failed(c, &err);

@@ -81,4 +81,7 @@ int scontrol_load_jobs(struct scontrol *s, const struct cli_job_id *id, size_t i
 
 int cli_scontrol(struct cli *c, int argc, char **argv);
 
+/* "+n[3-4],-n1", where each item has a sign. Appends the items to the lists *MORE and *LESS, which may be NULL. */
+int scontrol_split_signed_nodes(struct mu_arena *arena, const char *list, char **more, char **less, struct mu_err *err);
+
 #endif

@@ -89,3 +89,20 @@ void scontrol_say_loaded(const struct scontrol *s, size_t count)
 	cli_date_print(s->cli->now_usec, date);
 	fprintf(s->cli->out, "last_update_time=%s, records=%zu\n", date, count);
 }
+
+int scontrol_split_signed_nodes(struct mu_arena *arena, const char *list, char **more, char **less,
+				struct mu_err *err)
+{
+	while (*list == '+' || *list == '-') {
+		char **part = *list == '+' ? more : less;
+		const char *end = ++list;
+
+		for (bool in_range = false; *end && (in_range || *end != ','); end++)
+			in_range = *end == '[' || (in_range && *end != ']');
+		char *nodes = mu_arena_printf(arena, "%.*s", (int)(end - list), list);
+
+		*part = *part ? mu_arena_printf(arena, "%s,%s", *part, nodes) : nodes;
+		list = end + (*end == ',');
+	}
+	return *list ? mu_fail(err, MU_EINVAL, "give every node a + or -, or none") : 0;
+}

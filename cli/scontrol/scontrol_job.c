@@ -171,7 +171,7 @@ static int ids_by_name(struct scontrol *s, const char *name, struct cli_job_id *
 	for (size_t i = 0; i < n; i++)
 		(*ret)[i] = (struct cli_job_id){.job = ((Mu__JobRow *)rows[i])->id};
 	*ret_count = n;
-	return n ? 0 : mu_fail(err, MU_EJOBID, "Job name %s not found", name);
+	return 0;
 }
 
 /* "1,2_3 4", or "jobname=NAME". */
@@ -238,9 +238,9 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 			scontrol_complain(s, "slurm_suspend error: %s\n", mu_strerror(err.code));
 		return 1;
 	}
-	if (!ids) {
-		cli_message(s->cli, "Invalid job id specified for job %s\n", words[0]);
-		return 1;
+	if (!ids) { /* As in Slurm, a name that no job has is no failure. */
+		scontrol_complain(s, "No job matches %s\n", words[0]);
+		return 0;
 	}
 	jobs = mu_arena_alloc(&s->cli->arena, (ids + 1) * sizeof *jobs);
 	some = mu_arena_alloc(&s->cli->arena, (ids + 1) * sizeof *some);
@@ -312,7 +312,7 @@ int scontrol_write(struct scontrol *s, char **words, size_t count)
 	size_t ids;
 
 	if (count < 3 && strcasecmp(words[0], "config") == 0)
-		return muster_config_write(s->cli, count > 1 ? words[1] : NULL);
+		return muster_config_write(s->cli, count > 1 ? words[1] : getenv("SLURM_CONF_OUT"));
 	if (count < 2 || strcasecmp(words[0], "batch_script") != 0) {
 		cli_error(
 		    s->cli,

@@ -304,8 +304,11 @@ int scontrol_show_nodes(struct scontrol *s, char **words, size_t count)
 		rc |= life_node(s->cli, names[i], s->json, s->cli->out);
 	if (s->history)
 		return rc;
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_NODES);
+
+	query.has_with_job_effects = query.with_job_effects = true;
 	if (load_partitions(s, &parts, &n_parts, &err) ||
-	    cli_query_rows(s->cli, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &n, &err))
+	    cli_query_all(s->cli, &query, &mu__node_row__descriptor, &rows, &n, &err))
 		return show_load_error(s, "node", &err);
 	scontrol_say_loaded(s, n);
 	cli_node_show_refusals((Mu__NodeRow **)rows, n, &s->cli->arena);
@@ -546,7 +549,7 @@ int scontrol_show_partitions(struct scontrol *s, char **words, size_t count)
 	for (size_t i = 0; i < n; i++) {
 		if (!rows[i]->conf || (count && !cli_in_list(words[0], rows[i]->conf->name)))
 			continue;
-		if (!count && !s->all && !cli_partition_visible(s->cli, rows[i]->conf))
+		if (!s->all && !cli_partition_visible(s->cli, rows[i]->conf))
 			continue;
 		shown++;
 		const char *tres =

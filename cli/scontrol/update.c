@@ -310,23 +310,6 @@ static void note(void *arg, const char *sentence)
 	cli_say(arg, "%s", sentence);
 }
 
-/* "Nodes=+n[3-4],-n1", where each item has a sign. */
-static int edit_partition_nodes(struct mu_arena *arena, const char *list, Mu__PartitionUpdate *u, struct mu_err *err)
-{
-	while (*list == '+' || *list == '-') {
-		char **part = *list == '+' ? &u->nodes_more : &u->nodes_less;
-		const char *end = ++list;
-
-		for (bool in_range = false; *end && (in_range || *end != ','); end++)
-			in_range = *end == '[' || (in_range && *end != ']');
-		char *nodes = mu_arena_printf(arena, "%.*s", (int)(end - list), list);
-
-		*part = *part ? mu_arena_printf(arena, "%s,%s", *part, nodes) : nodes;
-		list = end + (*end == ',');
-	}
-	return *list ? mu_fail(err, MU_EINVAL, "give every node a + or -, or none") : 0;
-}
-
 /* "Nodes=...", "Nodes+=...", "Nodes-=...": which nodes ALL are, the controllers know. */
 static int set_partition_nodes(struct scontrol *s, const struct scontrol_pair *p, Mu__PartitionUpdate *u,
 			       struct mu_err *err)
@@ -335,7 +318,7 @@ static int set_partition_nodes(struct scontrol *s, const struct scontrol_pair *p
 	size_t count;
 
 	if (!p->sign && (*p->value == '+' || *p->value == '-'))
-		return edit_partition_nodes(&s->cli->arena, p->value, u, err);
+		return scontrol_split_signed_nodes(&s->cli->arena, p->value, &u->nodes_more, &u->nodes_less, err);
 	if (p->sign == '+')
 		u->nodes_more = (char *)p->value;
 	else if (p->sign == '-')
@@ -408,6 +391,8 @@ static int set_partition_key(struct scontrol *s, const struct scontrol_pair *giv
 		return mu_fail(err, MU_EINVAL, "Invalid input: %s%c=%s", p->key, p->sign, p->value);
 	if (strcasecmp(p->key, "TRESBillingWeights") == 0 && !are_billing_weights(&s->cli->arena, p->value))
 		return mu_fail(err, MU_EINVAL, "Invalid TRESBillingWeights specification");
+	if (strcasecmp(p->key, "Alternate") == 0 && strcasecmp(p->value, "NONE") == 0)
+		p->value = "";
 	if (mu_conf_partition_word(p->key, p->value, note, s->cli, &s->cli->arena, u, err) == 0)
 		return 0;
 	if (strcasecmp(p->key, "State") == 0)

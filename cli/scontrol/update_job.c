@@ -89,6 +89,17 @@ static void give(struct asked *a, int option, const char *value)
 	    &mu_options[option], value ? mu_arena_strdup(&a->s->cli->arena, value) : NULL, CLI_LINE};
 }
 
+/* Of MinMemoryNode and MinMemoryCPU, the last counts. */
+static void forget_memory(struct asked *a)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < a->args.count; i++)
+		if (a->given[i].option->id != OPT_mem && a->given[i].option->id != OPT_mem_per_cpu)
+			a->given[kept++] = a->given[i];
+	a->args.count = kept;
+}
+
 static int set_option(struct asked *a, const struct scontrol_pair *p, int option, struct mu_err *err)
 {
 	const struct mu_option *o = &mu_options[option];
@@ -97,6 +108,10 @@ static int set_option(struct asked *a, const struct scontrol_pair *p, int option
 		return invalid(p, "a value is needed", err);
 	if (p->value && !*p->value && o->kind != MU_KIND_HINT)
 		return clear_field(a, p, o->field, err);
+	if (option == OPT_switches && strcmp(p->value, "0") == 0)
+		return clear_field(a, p, "switches", err);
+	if (option == OPT_mem || option == OPT_mem_per_cpu)
+		forget_memory(a);
 	give(a, option, cli_list_value(o, p->value, &a->s->cli->arena));
 	return 0;
 }

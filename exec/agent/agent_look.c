@@ -17,31 +17,36 @@
 
 enum { LOOK_USEC = 2000000, LOOK_STEPS_MAX = 256 };
 
-static void list_step(struct mu_buf *list, uint32_t job, uint32_t step, struct mu_arena *arena)
+static void list_step(struct mu_buf *list, const struct agent_attempt *t, uint32_t step, bool with_identity,
+		      struct mu_arena *arena)
 {
 	Mu__StepUsage *u = mu_arena_alloc(arena, sizeof *u);
 	mu__step_usage__init(u);
+	u->has_identity = with_identity;
+	u->identity = t->order->identity;
 	u->step = mu_arena_alloc(arena, sizeof *u->step);
 	mu__step_row__init(u->step);
 	u->step->has_job = u->step->has_step = true;
-	u->step->job = job;
+	u->step->job = t->order->job;
 	u->step->step = step;
 	mu_buf_add(list, &u, sizeof(Mu__StepUsage *));
 }
 
-/* Answers a request without a job: only the IDs of all running steps, which any local user also sees in ps. */
-static void list_steps(struct agent *a, struct agent_client *c, struct mu_arena *arena)
+/* Answers a request without a job: the IDs of all running steps, which any local user also sees in ps. */
+static void list_steps(struct agent *a, struct agent_client *c, const Mu__UsageAsk *ask, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	Mu__UsageReply reply = MU__USAGE_REPLY__INIT;
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (run_has_ended(t->record))
 			continue;
+		bool with_identity = ask->with_identities && agent_client_is_owner(c, t);
+
 		if (!run_is_ending(t->record) && agent_extern_usage(a, t, arena))
-			list_step(&list, t->order->job, MU_STEP_EXTERN, arena);
+			list_step(&list, t, MU_STEP_EXTERN, with_identity, arena);
 		for (const struct agent_step *s = t->step; s; s = s->next)
 			if (agent_step_has_daemon(s))
-				list_step(&list, t->order->job, s->order->step, arena);
+				list_step(&list, t, s->order->step, with_identity, arena);
 	}
 	reply.step = (void *)list.data;
 	reply.n_step = list.len / sizeof(Mu__StepUsage *);
@@ -54,7 +59,7 @@ bool agent_look_take(struct agent *a, struct agent_client *c)
 	const Mu__UsageAsk *ask =
 	    (Mu__UsageAsk *)mu_pb_unpack(&mu__usage_ask__descriptor, c->ask.data, c->ask.len, &arena);
 	if (ask && !ask->has_job && !c->remote) {
-		list_steps(a, c, &arena);
+		list_steps(a, c, ask, &arena);
 		return false;
 	}
 	struct agent_attempt *t = ask ? agent_step_admit(a, c, ask->job, false) : NULL;

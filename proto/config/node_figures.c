@@ -56,7 +56,9 @@ uint32_t mu_node_busy_cpus(const Mu__NodeRow *n)
 {
 	if (n->flags & NODE_FLAG_COMPLETING && n->n_job == 1)
 		return 0;
-	return n->exclusive && n->alloc_cpus ? mu_node_cpus(n) : n->alloc_cpus;
+	if (n->alloc_cpus <= n->completing_cpus)
+		return 0;
+	return n->exclusive ? mu_node_cpus(n) : n->alloc_cpus - n->completing_cpus;
 }
 
 uint32_t mu_node_shown_base(const Mu__NodeRow *n)

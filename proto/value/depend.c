@@ -181,7 +181,8 @@ static bool repeats_earlier(const struct mu_depends *d, size_t at)
 	return false;
 }
 
-void mu_depends_show(const char *text, const char *state, struct mu_arena *arena, struct mu_buf *out)
+void mu_depends_show(const char *text, const char *state, const uint32_t *arrays, size_t array_count,
+		     struct mu_arena *arena, struct mu_buf *out)
 {
 	struct mu_depends d;
 	struct mu_err err = {0};
@@ -197,6 +198,8 @@ void mu_depends_show(const char *text, const char *state, struct mu_arena *arena
 			continue;
 		if (any)
 			mu_buf_str(out, d.any ? "?" : ",");
+		for (size_t k = 0; k < array_count; k++)
+			d.item[i].all_tasks = d.item[i].all_tasks || arrays[k] == d.item[i].job;
 		mu_depend_print(&d.item[i], out);
 		mu_buf_str(out, state[i] == 'x' ? "(failed)" : "(unfulfilled)");
 		any = true;

@@ -52,7 +52,8 @@ void mu_depend_print(const struct mu_depend *item, struct mu_buf *out);
 
 /* Appends what scontrol shows: the items of TEXT that are open or failed by their letters in STATE (u, f, x),
  * "afterany:123(unfulfilled),afterok:4(failed)"; TEXT itself where STATE does not belong to it; nothing when the
- * dependency is met. */
-void mu_depends_show(const char *text, const char *state, struct mu_arena *arena, struct mu_buf *out);
+ * dependency is met. The jobs in ARRAYS are written JOB_*. */
+void mu_depends_show(const char *text, const char *state, const uint32_t *arrays, size_t array_count,
+		     struct mu_arena *arena, struct mu_buf *out);
 
 #endif

@@ -21,6 +21,7 @@
 #include "query/read/quotas.h"
 #include "query/read/recurring.h"
 #include "query/read/shares.h"
+#include "query/read/shown.h"
 #include "query/read/starts.h"
 #include "query/read/usage.h"
 #include "query/read/trace.h"
@@ -62,14 +63,26 @@ struct job_listing {
 	uint32_t reach; /* see filter_reach; 0: there is no filter */
 	bool some_fields, has_dependency_rows;
 	struct pick_fields fields;
-	struct mu_buf scratch, complete;
+	struct mu_buf scratch, complete, shown;
 	struct quotas quotas; /* opened for the first job that needs them */
 	struct starts starts; /* likewise */
 };
 
-static bool wants_quota_figures(const struct job_listing *l)
+static bool wants_field(const struct job_listing *l, uint32_t field)
 {
-	return !l->some_fields || l->fields.job[PB_JobRow_quota];
+	return !l->some_fields || l->fields.job[field];
+}
+
+static int find_shown_fields(struct job_listing *l, struct mu_view row)
+{
+	int code = 0;
+
+	mu_buf_reset(&l->shown);
+	if (wants_field(l, PB_JobRow_reason))
+		code = shown_running_reason(l->a, row, &l->shown);
+	if (!code && wants_field(l, PB_JobRow_depend_state))
+		code = shown_depend_arrays(l->a, row, &l->shown);
+	return code;
 }
 
 static int open_quotas_for(struct job_listing *l, struct mu_view row)
@@ -77,7 +90,7 @@ static int open_quotas_for(struct job_listing *l, struct mu_view row)
 	if (!l->a->query->with_quotas || l->quotas.answer)
 		return 0;
 	uint64_t state = pick_number(row, PB_JobRow_state);
-	bool is_needed = state == JOB_RUNNING || state == JOB_SUSPENDED || wants_quota_figures(l);
+	bool is_needed = state == JOB_RUNNING || state == JOB_SUSPENDED || wants_field(l, PB_JobRow_quota);
 
 	return is_needed ? quotas_open(l->a, &l->quotas) : 0;
 }
@@ -97,7 +110,7 @@ static void append_quota_fields(struct job_listing *l, struct mu_view row, struc
 	quotas_describe_job(&l->quotas, &job);
 	added.has_borrowing = job.has_borrowing;
 	added.borrowing = job.borrowing;
-	if (wants_quota_figures(l)) {
+	if (wants_field(l, PB_JobRow_quota)) {
 		added.quota = job.quota;
 		added.n_quota = job.n_quota;
 	}
@@ -123,13 +136,15 @@ static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_
 	int code = l->has_dependency_rows ? dependency_complete(&a->source, key, &row, &l->complete, err) : 0;
 	if (!code)
 		code = open_quotas_for(l, row);
+	if (!code)
+		code = find_shown_fields(l, row);
 	bool needs_start = a->query->with_starts && pick_number(row, PB_JobRow_state) == JOB_PENDING && pick_number(row, PB_JobRow_priority);
 
 	if (!code && needs_start)
 		code = starts_open(a, &l->starts);
 	if (code)
 		return code;
-	if (l->some_fields || l->quotas.ledger || needs_start) {
+	if (l->some_fields || l->quotas.ledger || needs_start || l->shown.len) {
 		mu_buf_reset(&l->scratch);
 		uint8_t *copy = mu_buf_grow(&l->scratch, row.len);
 
@@ -138,8 +153,9 @@ static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_
 		if (l->quotas.ledger)
 			append_quota_fields(l, row, &l->scratch);
 		if (needs_start)
-			starts_rewrite_row(&l->starts, mu_get_be32(key.data), !l->some_fields || l->fields.job[PB_JobRow_plan_detail],
-					   &l->scratch);
+			starts_rewrite_row(&l->starts, mu_get_be32(key.data), wants_field(l, PB_JobRow_plan_detail), &l->scratch);
+		if (l->shown.len)
+			mu_buf_add(&l->scratch, l->shown.data, l->shown.len);
 		return answer_plain(a, key, (struct mu_view){l->scratch.data, l->scratch.len});
 	}
 	uint8_t *room = answer_room(a, row.len);
@@ -210,6 +226,7 @@ static int answer_jobs(struct answer *a)
 	starts_close(&l.starts);
 	mu_buf_free(&l.scratch);
 	mu_buf_free(&l.complete);
+	mu_buf_free(&l.shown);
 	return code;
 }
 
@@ -319,6 +336,7 @@ static int add_members(void *arg, struct mu_view key, struct mu_view row, struct
 struct node_walk {
 	struct answer *a;
 	struct mu_map *members; /* NULL: no partition asked for */
+	struct shown_nodes shown;
 };
 
 /* How to reach a node, without its state: srun needs this even where nodes are private. */
@@ -339,7 +357,15 @@ static int add_node(void *arg, struct mu_view key, struct mu_view row, struct mu
 
 	if (w->members && !mu_map_get(w->members, key.data, key.len))
 		return 0;
-	return answer_wants_address(w->a) ? add_address(w->a, key, row) : answer_plain(w->a, key, row);
+	if (answer_wants_address(w->a))
+		return add_address(w->a, key, row);
+	if (!w->shown.planned.count && !w->shown.completing.count)
+		return answer_plain(w->a, key, row);
+	MU_CLEANUP(mu_buf_free) struct mu_buf copy = {0};
+
+	mu_buf_add(&copy, row.data, row.len);
+	shown_node_fields(&w->shown, key, row, &copy);
+	return answer_plain(w->a, key, (struct mu_view){copy.data, copy.len});
 }
 
 static int nodes_by_name(struct node_walk *w)
@@ -371,12 +397,15 @@ static int answer_nodes(struct answer *a)
 				   add_members, &partitions, a->err);
 		nodes.members = &partitions.members;
 	}
+	if (code == 0 && a->query->with_job_effects)
+		code = shown_nodes_open(a, &nodes.shown);
 	if (code == 0 && a->nodes.count)
 		code = nodes_by_name(&nodes);
 	else if (code == 0)
 		code = source_each(&a->source, SCH_ROW_NODE, (struct mu_view){0}, answer_page_key(a),
 				   add_node, &nodes, a->err);
 	mu_map_clear(&partitions.members);
+	shown_nodes_close(&nodes.shown);
 	return code;
 }
 

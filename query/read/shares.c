@@ -111,6 +111,7 @@ static int take_share(void *arg, uint32_t number, Mu__ShareRow *row)
 
 	if (number && !l->a->count && !page_from(l->a))
 		add_decay_settings(l->st, row, l->a->arena);
+	row->has_with_budgets = row->with_budgets = l->a->query->with_budgets;
 	if (!row->user || !*row->user)
 		row->n_quota = quotas_of_account(&l->quotas, row->account, &row->quota);
 	else if (l->a->query->with_budgets)

@@ -15,7 +15,8 @@ def test_operators_reach_jobs(t):
     c.read("in.n2", 60)
     step, remote = "%d.0" % job, over_tcp(c)
     sstat = ["sstat", "-nP", "-j", step, "-o", "JobID,NTasks"]
-    c.run(*sstat, user=OTHER_USER, env=remote).refused("permission denied")
+    denied = c.run(*sstat, user=OTHER_USER, env=remote).ok()
+    equal((denied.out, "permission denied" in denied.err), ("", True), "sstat for another user")
     c.run("sacctmgr", "-i", "add", "user", OTHER_USER, "account=root", "adminlevel=operator").ok()
     for number, caller in enumerate(({"env": remote}, {"env": remote, "user": OTHER_USER}, {"user": OTHER_USER})):
         shown = c.run(*sstat, **caller).ok()

@@ -34,6 +34,7 @@ def test_release_upgrade(t):
         return {name: len(c.read(name + ".started", 60)) for name in starts}
     wait_until("the start of all tasks", 60, lambda: count_starts() == starts)
     answers = release_data.record_answers(c, finished)
+    c.run("muster", "budget", env=new_commands).refused("too old")
     c.check_equal()
     backup, level = release_data.write_exports(c), level_of(c, "c1")
 

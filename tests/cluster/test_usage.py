@@ -118,9 +118,10 @@ def test_sstat(t):
     for pid in pids[2].split(","):
         check("use" in open("/proc/%s/cmdline" % pid).read(), "process %s is none of the step's", pid)
     check("MaxRSS" in c.run("sstat", "-e").ok().out and "AveCPU" in c.run("sstat", "-j", job, user=USER).ok().out, "its columns")
-    check(ask("-j", job, user="daemon").code != 0, "another user saw the step")
+    denied = ask("-j", job, user="daemon").ok()
+    equal((denied.out, "permission denied" in denied.err), ("", True), "another user's answer")
     check("not found running" in ask("-j", "%d.7" % job).ok().err, "sstat of an unknown step names no reason")
-    ask("-j", job + 100).refused("sstat: error: ")
+    check("sstat: error: " in ask("-j", job + 100).ok().err, "sstat of an unknown job names no reason")
     c.run("sstat").refused("You didn't give me any jobs to stat.")
     step.communicate("\n\n", timeout=60)
     c.run("scancel", job).ok()

@@ -119,7 +119,7 @@ class Site:
         self.wait_for_nodes()
 
     def wait_for_nodes(self):
-        self.wait_for("sinfo -ahN -o '%N %t' | sed -nE 's/ (idle|mix|alloc)-?$//p' | sort -u", "\n".join(self.nodes))
+        self.wait_for("sinfo -ahN -o '%N %t' | sed -nE 's/ (idle|plnd|mix|alloc)-?$//p' | sort -u", "\n".join(self.nodes))
 
     def power_on(self, host):
         self.output("setsid --fork /site/power-on {0} {1} >/dev/console 2>&1 </dev/null\n"

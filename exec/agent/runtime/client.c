@@ -47,10 +47,19 @@ void agent_refuse(struct agent_client *c, int code, bool busy, const char *text)
 	agent_send(c, STREAM_REFUSED, &m.base);
 }
 
-struct agent_attempt *agent_step_admit(struct agent *a, struct agent_client *c, uint32_t job, bool to_start)
+bool agent_client_is_owner(const struct agent_client *c, const struct agent_attempt *t)
 {
 	struct ucred who = {0};
 	socklen_t len = sizeof who;
+
+	if (c->remote)
+		return c->keyed_job == t->order->job;
+	return getsockopt(c->fd, SOL_SOCKET, SO_PEERCRED, &who, &len) == 0 &&
+	       (who.uid == t->order->uid || who.uid == 0);
+}
+
+struct agent_attempt *agent_step_admit(struct agent *a, struct agent_client *c, uint32_t job, bool to_start)
+{
 	struct agent_attempt *t = agent_attempt_find(a, job, 0);
 	if (c->remote && !c->reader.cipher) {
 		agent_refuse(c, MU_EAUTH, false,
@@ -63,14 +72,7 @@ struct agent_attempt *agent_step_admit(struct agent *a, struct agent_client *c, 
 		agent_refuse(c, MU_EJOBID, false, mu_strerror(MU_EJOBID));
 		return NULL;
 	}
-	bool good = false;
-	if (!c->remote) {
-		good = getsockopt(c->fd, SOL_SOCKET, SO_PEERCRED, &who, &len) == 0 &&
-		       (who.uid == t->order->uid || who.uid == 0);
-	} else {
-		good = c->keyed_job == job;
-	}
-	if (!good)
+	if (!agent_client_is_owner(c, t))
 		agent_refuse(c, MU_EPERM, false, mu_strerror(MU_EPERM));
 	else if (!to_start)
 		return t;

@@ -19,5 +19,7 @@ void agent_refuse(struct agent_client *c, int code, bool busy, const char *text)
 
 /* A step daemon has taken over C's connection, with its unsent output. Nothing more is sent from here. */
 void agent_client_handed_over(struct agent_client *c);
+/* Whether C is the owner of T or root on this host, or has the job's key. */
+bool agent_client_is_owner(const struct agent_client *c, const struct agent_attempt *t);
 
 #endif

@@ -9,6 +9,7 @@
 #include "proto/base/printable.h"
 #include "proto/layout/request.h"
 #include "proto/value/states.h"
+#include "proto/value/submit_time.h"
 #include "proto/value/units.h"
 
 enum { VARIABLES_MAX = 48, VALUE_BYTES_MAX = 32768 };
@@ -39,6 +40,12 @@ static int exit_signal_of(const Mu__JobRow *job)
 				job->state == JOB_CANCELLED || job->state == JOB_TIMEOUT;
 
 	return ended_by_cluster ? 0 : job->exit_signal;
+}
+
+/* A job that was held when it was requeued has no eligible time, and Slurm gives it that of the requeue. */
+static int64_t eligible_of(const Mu__JobRow *job)
+{
+	return job->eligible_usec ? job->eligible_usec : job->requeue_usec;
 }
 
 static int64_t start_of(const Mu__JobRow *job)
@@ -103,8 +110,8 @@ void jobcomp_line(const Mu__JobRow *job, const char *cluster, struct mu_buf *out
 	put_tres(out, job);
 	mu_buf_printf(out, " Account=%s QOS=%s WcKey=%s Cluster=%s ", text(job->account), text(job->qos),
 		      text(spec->wckey), cluster);
-	put_time(out, "SubmitTime", job->submit_usec);
-	put_time(out, "EligibleTime", job->eligible_usec);
+	put_time(out, "SubmitTime", mu_job_submit_usec(job));
+	put_time(out, "EligibleTime", eligible_of(job));
 	if (job->array_job && job->has_array_task)
 		mu_buf_printf(out, "ArrayJobId=%u ArrayTaskId=%u ", job->array_job, job->array_task);
 	if (job->het_job)
@@ -195,8 +202,8 @@ const char *const *jobcomp_environment(const Mu__JobRow *job, const Mu__JobRow *
 	set_number(&e, "GID", job->gid);
 	set_text(&e, "USERNAME", job->user);
 	set_text(&e, "GROUPNAME", job->group);
-	set_number(&e, "ELIGIBLE", job->eligible_usec / 1000000);
-	set_number(&e, "SUBMIT", job->submit_usec / 1000000);
+	set_number(&e, "ELIGIBLE", eligible_of(job) / 1000000);
+	set_number(&e, "SUBMIT", mu_job_submit_usec(job) / 1000000);
 	set_number(&e, "START", start_of(job) / 1000000);
 	set_number(&e, "END", job->end_usec / 1000000);
 	set_text(&e, "LIMIT", limit);

@@ -146,7 +146,7 @@ Test(grammar, dependencies_shown)
 		struct mu_arena arena = {0};
 		struct mu_buf out = {0};
 		mu_buf_str(&out, "");
-		mu_depends_show(row[i].text, row[i].state, &arena, &out);
+		mu_depends_show(row[i].text, row[i].state, NULL, 0, &arena, &out);
 		cr_assert_str_eq((const char *)out.data, row[i].shown);
 		mu_buf_free(&out);
 		mu_arena_free(&arena);
