@@ -64,13 +64,13 @@ def test_bsub_options(t):
         (["-gpu", "num=1/task:gmodel=test", "-n", "2"], "TresPerTask=gres/gpu:test=1"),
         (["-B", "-N", "-u", "someone"], "MailUser=someone MailType=BEGIN,END,FAIL"),
         (["-w", "done(%d) && ended('first2')" % first],
-         "Dependency=afterok:%d(unfulfilled),afterany:%d_*(unfulfilled)" % (first, array)),
+         "Dependency=afterok:%d(unfulfilled),afterany:%d(unfulfilled)" % (first, array)),
         (["-w", "exit(first) || started(%d[2])" % array],
          "Dependency=afternotok:%d(unfulfilled)?after:%d_2(unfulfilled)" % (first, array)),
         (["-w", "done(first2[2])"], "Dependency=afterok:%d_2(unfulfilled)" % array),
         (["-w", "ended(first2[1-2])"], "Dependency=afterany:%d_1(unfulfilled),afterany:%d_2(unfulfilled)" % (array, array)),
         (["-w", "first*"],
-         "Dependency=afterok:%d(unfulfilled),afterok:%d_*(unfulfilled)" % (first, array)),
+         "Dependency=afterok:%d(unfulfilled),afterok:%d(unfulfilled)" % (first, array)),
     ):
         check_fields(c, bsub(c, "-H", *words, "true"), expected, words)
     check_fields(c, bsub(c, "-b", "2040:3:4:5:06", "true"), "EligibleTime=2040-03-04T05:06:00", "-b")
