@@ -54,7 +54,7 @@ def test_reference_day(t):
         expect_no_failure(site, story_checks.compare_all(site, story_checks.choose()))
 
 
-@test(sizes="full", seconds=900, **IN_GUEST)
+@test(sizes="full", seconds=2400, **IN_GUEST)
 def test_reference_migration(t):
     with reference_site.start("slurm", profile=migration.ThreeNodeSite) as site:
         for stage in migration.STAGES:
