@@ -380,11 +380,13 @@ static bool is_kept_back(const struct exe_env_words *w, const char *entry)
 }
 
 /* The SLURM_JOB_NAME of a step that has another than its job, or NULL. */
-static const char *name_for_step(const struct env_list *l, const Mu__StepAsk *ask, const Mu__StepOrder *step)
+static const char *name_for_step(const struct env_list *l, const Mu__JobSpec *job, const Mu__StepAsk *ask,
+				 const Mu__StepOrder *step)
 {
 	if (!ask || ask->interactive || ask->multi_prog || !ask->inherit_request)
 		return NULL;
-	if (ask->name || !ask->from_outside)
+	bool is_made_by_srun = !job->batch && !job->by_salloc;
+	if (ask->name || !ask->from_outside || is_made_by_srun)
 		return ask->name;
 	const char *given = lookup(l, "SLURM_JOB_NAME");
 	return given ? given : step->name;
@@ -425,7 +427,7 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 		drop(&l, *name);
 	if (!step)
 		drop(&l, "SLURM_UMASK"); /* It would override the script's umask in the jobs that it submits. */
-	const char *name = step ? name_for_step(&l, w.ask, step) : NULL;
+	const char *name = step ? name_for_step(&l, o->spec, w.ask, step) : NULL;
 	if (!step && lookup(&l, "SLURM_CPUS_PER_TASK"))
 		put_U(&l, "SLURM_CPUS_PER_TASK", o->cpus_per_task ? o->cpus_per_task : 1);
 	struct mu_job_env job = {.of = step ? MU_ENV_STEP : MU_ENV_BATCH,
