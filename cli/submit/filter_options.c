@@ -17,10 +17,10 @@
 #define ROWS(table) (sizeof(table) / sizeof *(table))
 
 /* Without a row, a flag is "unset", another option is nil, and one of another command is "invalid-context". */
-static const struct placeholder {
+static const struct unset_text {
 	unsigned commands;
 	const char *value, *names;
-} placeholders[] = {
+} unset_texts[] = {
     {MU_SUBMITTERS, "-2",
      "cores-per-socket,nice,ntasks-per-core,ntasks-per-gpu,ntasks-per-node,ntasks-per-socket,sockets-per-"
      "node,"
@@ -255,9 +255,9 @@ static const char *part_of_node_info(const struct cli_args *args, int id, struct
 	return NULL;
 }
 
-static const char *placeholder_of(unsigned command, const struct mu_option *option)
+static const char *unset_text_of(unsigned command, const struct mu_option *option)
 {
-	for (const struct placeholder *p = placeholders; p < placeholders + ROWS(placeholders); p++)
+	for (const struct unset_text *p = unset_texts; p < unset_texts + ROWS(unset_texts); p++)
 		if (p->commands & command && mu_list_has(p->names, option->name))
 			return p->value;
 	if (!(option->commands & command))
@@ -277,7 +277,7 @@ const char *cli_filter_option_get(struct cli *c, const struct cli_args *args, co
 		return part;
 	if (option->id == OPT_chdir && c->command != MU_SALLOC && getcwd(here, sizeof here))
 		return mu_arena_strdup(&c->arena, here);
-	return placeholder_of(c->command, option);
+	return unset_text_of(c->command, option);
 }
 
 /* ---- writing ---- */

@@ -9,7 +9,7 @@
 const struct mu_option *cli_filter_option_named(unsigned command, const char *name);
 /* The strongest of OPTION and the option that shares its value, such as --requeue and --no-requeue; or NULL. */
 const struct cli_given *cli_filter_option_given(const struct cli_args *args, const struct mu_option *option);
-/* In C's arena. An option that is not given has NULL or one of Slurm's placeholders, such as "unset" or "-2". */
+/* In C's arena. An option that is not given has NULL or one of Slurm's texts for that, such as "unset" or "-2". */
 const char *cli_filter_option_get(struct cli *c, const struct cli_args *args, const struct mu_option *option);
 /* Adds the option as if it ended the command line. A name that the command does not have is ignored, and so is an
  * invalid time or size, with a message. */

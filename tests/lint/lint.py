@@ -127,6 +127,7 @@ TEXT_READERS = {
     "query/store/store.c": "RocksDB's C API",
     "query/store/view.c": "RocksDB's C API",
     "log/filter/script.c": "Lua's syntax errors",
+    "log/filter/interpreter.c": "Lua's syntax errors",
     "cli/step/libraries.c": "the output of ldd",
     "cli/import/convert.c": "the output of Slurm's sacct",
 }
