@@ -417,6 +417,8 @@ void sch__job_finish_late(struct sch_ev *ev, struct sch_job *j, struct sch_run_e
 void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 {
 	struct sch_state *st = ev->st;
+	bool by_exit_code = sch__since(st, SCH_LEVEL_EXIT_HOLD_REASON) && !mu_job_state_ended(j->state) &&
+			    sch__end_cause(j) == SCH_END_EXIT_CODE_HOLD;
 	keep_interrupted(st, j);
 	if (mu_job_state_ended(j->state)) {
 		sch__tomb_out(st, j);
@@ -457,7 +459,8 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	sch__reason(st, j, REASON_None, NULL);
 	if (j->priority == 0 || j->hold_after) {
 		bool by_admin = j->held_by_admin;
-		bool by_request = j->hold_after && !by_admin && sch__since(st, SCH_LEVEL_REQUEUE_HOLD_DETAIL);
+		bool by_request = j->hold_after && !by_admin && !by_exit_code &&
+				  sch__since(st, SCH_LEVEL_REQUEUE_HOLD_DETAIL);
 		sch__job_hold(st, j, by_admin, by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser,
 			      by_request ? "job requeued in held state" : NULL);
 	} else {

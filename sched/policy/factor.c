@@ -55,8 +55,8 @@ static uint64_t normal(uint64_t value, uint64_t max, bool absolute)
 }
 
 /* A job's share of its partition's resources; of the cluster's for licences. */
-static uint64_t tres_parts(const struct sch_state *st, const struct sch_part *part, const struct sch_demand *d,
-			   struct sch_factors *ret)
+static uint64_t tres_parts(const struct sch_state *st, const struct sch_part *part,
+			   const struct sch_demand *d, struct sch_factors *ret, uint64_t *penalty)
 {
 	const struct sch_policy *p = &st->accounts.policy;
 	uint64_t sum = 0;
@@ -65,6 +65,11 @@ static uint64_t tres_parts(const struct sch_state *st, const struct sch_part *pa
 			continue;
 		bool own = part && sch__since(st, SCH_LEVEL_PRIORITIES) && !(p->licences >> i & 1);
 		ret->tres_factor[i] = normal((uint64_t)d->v[i], own ? part->total[i] : p->total[i], p->no_normal_tres);
+		if ((int64_t)p->tres_weight[i] < 0 && sch__since(st, SCH_LEVEL_NEGATIVE_WEIGHTS)) {
+			*penalty =
+			    mu_fixed_add(*penalty, sch__weigh(-p->tres_weight[i], ret->tres_factor[i]));
+			continue;
+		}
 		ret->tres[i] = sch__weigh(p->tres_weight[i], ret->tres_factor[i]);
 		sum += ret->tres[i];
 	}
@@ -88,10 +93,10 @@ void sch__factors(const struct sch_state *st, const struct sch_job *j, const str
 	ret->factor[SCH_W_SIZE] = size_factor(st, j, &d);
 	ret->factor[SCH_W_PART] = sch__partition_factor(st, part);
 	ret->factor[SCH_W_QOS] = q ? normal(q->row->priority, p->qos_max, p->no_normal_qos) : 0;
-	uint64_t sum = 0;
+	uint64_t sum = 0, penalty = 0; /* The penalty comes from negative weights in PriorityWeightTRES. */
 	for (int i = 0; i < SCH_WEIGHTS; i++) {
-		ret->part[i] =
-		    i == SCH_W_TRES ? tres_parts(st, part, &d, ret) : sch__weigh(p->weight[i], ret->factor[i]);
+		ret->part[i] = i == SCH_W_TRES ? tres_parts(st, part, &d, ret, &penalty)
+					       : sch__weigh(p->weight[i], ret->factor[i]);
 		sum = mu_fixed_add(sum, ret->part[i]);
 	}
 	ret->nice = spec->nice;
@@ -99,6 +104,7 @@ void sch__factors(const struct sch_state *st, const struct sch_job *j, const str
 		ret->responsive = sch__responsive(st, j, age_usec(st, j) / SCH_USEC);
 	ret->site = (int64_t)spec->site_factor + ret->responsive.points;
 	int64_t total = (int64_t)(sum > UINT32_MAX ? UINT32_MAX : sum) + ret->site - ret->nice;
+	total -= (int64_t)(penalty > UINT32_MAX ? UINT32_MAX : penalty);
 	ret->priority = total < 1 ? 1 : total > UINT32_MAX - 2 ? UINT32_MAX - 2 : (uint32_t)total;
 }
 
