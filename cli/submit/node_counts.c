@@ -1,6 +1,9 @@
 /* cli/submit/node_counts.c: see node_counts.h. */
 #include "cli/submit/node_counts.h"
 
+#include <ctype.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/submit/spec.h"
@@ -8,6 +11,38 @@
 #include "proto/layout/request.h"
 #include "proto/value/loose_list.h"
 #include "proto/value/units.h"
+
+/* A count of nodes, times 1024 with k and 1048576 with m. 0 if TEXT starts with no such count. */
+static unsigned long node_count(const char *text, char **ret_end)
+{
+	unsigned long count = strtoul(text, ret_end, 10);
+	int suffix = tolower((unsigned char)**ret_end);
+
+	if (!isdigit((unsigned char)*text) || count > INT_MAX)
+		return 0;
+	if (suffix != 'k' && suffix != 'm')
+		return count;
+	++*ret_end;
+	return count << (suffix == 'k' ? 10 : 20);
+}
+
+int cli_spec_range(const char *what, const char *text, uint32_t *ret_min, uint32_t *ret_max,
+		   struct mu_err *err)
+{
+	char *end = (char *)text;
+	unsigned long min = *text == '-' ? 1 : node_count(text, &end), max = min;
+
+	if (*end == '-')
+		max = node_count(end + 1, &end);
+	if (*end || min < 1 || max < min || max > INT_MAX)
+		goto bad;
+	*ret_min = (uint32_t)min;
+	*ret_max = (uint32_t)max;
+	return 0;
+bad:
+	return mu_fail_cause(err, MU_ENODECOUNT, MU_CAUSE_OPTION_VALUE, "Invalid %s specification: \"%s\" (a count, or min-max)", what,
+		       text);
+}
 
 /* TEXT is "FIRST-END:STEP". */
 static bool read_steps(char *text, struct mu_bits *counts)

@@ -42,38 +42,6 @@ static int bad(const struct cli_given *g, const char *allowed, struct mu_err *er
 		       g->value ? g->value : "", allowed);
 }
 
-/* A count of nodes, times 1024 with k and 1048576 with m. 0 if TEXT starts with no such count. */
-static unsigned long node_count(const char *text, char **ret_end)
-{
-	unsigned long count = strtoul(text, ret_end, 10);
-	int suffix = tolower((unsigned char)**ret_end);
-
-	if (!isdigit((unsigned char)*text) || count > INT_MAX)
-		return 0;
-	if (suffix != 'k' && suffix != 'm')
-		return count;
-	++*ret_end;
-	return count << (suffix == 'k' ? 10 : 20);
-}
-
-int cli_spec_range(const char *what, const char *text, uint32_t *ret_min, uint32_t *ret_max,
-		   struct mu_err *err)
-{
-	char *end = (char *)text;
-	unsigned long min = *text == '-' ? 1 : node_count(text, &end), max = min;
-
-	if (*end == '-')
-		max = node_count(end + 1, &end);
-	if (*end || min < 1 || max < min || max > INT_MAX)
-		goto bad;
-	*ret_min = (uint32_t)min;
-	*ret_max = (uint32_t)max;
-	return 0;
-bad:
-	return mu_fail_cause(err, MU_ENODECOUNT, MU_CAUSE_OPTION_VALUE, "Invalid %s specification: \"%s\" (a count, or min-max)", what,
-		       text);
-}
-
 int cli_spec_signal(const char *text, Mu__JobSpec *spec, struct mu_err *err)
 {
 	const char *p = text, *at;

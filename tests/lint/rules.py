@@ -45,6 +45,7 @@ RAISES_VERSION = {
     "log/ctld/rpc/crontab:logged_text": "keeps a table whole until every voter knows its blob",
     "query/store/keep:read_pace": "purges no environment that a leader of the previous release counts on",
     "sched/apply/admit:check_manager_level": "keeps a node's manager out of the log until every voter knows that field",
+    "sched/apply/admit_request:sch__admit_node_counts": "keeps node counts out of the log until every voter knows them",
     "sched/apply/admit:check_event_level": "keeps an event out of the log until every voter knows its type",
 }
 
