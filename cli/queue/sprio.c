@@ -197,6 +197,8 @@ static int read_query(struct cli *c, const struct cli_args *args, Mu__Query *ask
 		   *users = cli_args_value(args, OPT_prio_users);
 	size_t n;
 
+	if (args->word_count && cli_args_has(args, OPT_prio_jobs) && !cli_args_value(args, OPT_prio_jobs))
+		return mu_fail(err, MU_EINVAL, "Invalid job id: %s", args->words[0]);
 	for (size_t i = 0; i < args->count; i++) {
 		if (args->given[i].option->id != OPT_prio_jobs || !args->given[i].value)
 			continue;

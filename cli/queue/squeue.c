@@ -484,7 +484,8 @@ static void print_list(const struct cli *c, const struct squeue_list *l)
 /* An unknown id alone is an error; among several, also where one is written twice, it is none. */
 static bool nobody_knows(const struct squeue *q, int rc)
 {
-	bool lenient = q->ids > 1 || cli_args_has(q->args, OPT_only_job_state) || q->steps || (q->ids && q->id->has_step);
+	bool names_steps = q->ids && (q->id->has_step || (q->steps && !q->id->has_task));
+	bool lenient = q->ids > 1 || cli_args_has(q->args, OPT_only_job_state) || names_steps;
 
 	return rc == MU_EJOBID && lenient;
 }
