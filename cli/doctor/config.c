@@ -144,7 +144,8 @@ void doctor_check_config(struct doctor *d)
 
 	if (unsupported) {
 		report_fault(&d->report, CHECK_CONFIG, "%s", unsupported);
-		report_fix(&d->report, "correct the file; the setting has no effect, and no cluster accepts it anew");
+		report_fix(&d->report,
+			   "correct the file; the setting has no effect, and no cluster accepts it anew");
 		return;
 	}
 	report_ok(&d->report, CHECK_CONFIG, "%s is valid: cluster %s%s", d->conf_path, config->cluster_name,

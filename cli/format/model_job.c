@@ -142,12 +142,8 @@ static void as_sharing(const struct member *m)
 {
 	static const struct {
 		const char *shown, *shared, *exclusive;
-	} words[] = {{"NO", "none", "true"},
-		     {"USER", "user", "user"},
-		     {"MCS", "mcs", "mcs"},
-		     {"TOPO", "topo", "topo"},
-		     {"YES", "oversubscribe", "false"},
-		     {NULL, "", ""}};
+	} words[] = {{"NO", "none", "true"},   {"USER", "user", "user"},	  {"MCS", "mcs", "mcs"},
+		     {"TOPO", "topo", "topo"}, {"YES", "oversubscribe", "false"}, {NULL, "", ""}};
 	size_t i = 0;
 
 	while (words[i].shown && strcmp(words[i].shown, (char *)m->text->data) != 0)

@@ -40,8 +40,8 @@ int cli_spec_range(const char *what, const char *text, uint32_t *ret_min, uint32
 	*ret_max = (uint32_t)max;
 	return 0;
 bad:
-	return mu_fail_cause(err, MU_ENODECOUNT, MU_CAUSE_OPTION_VALUE, "Invalid %s specification: \"%s\" (a count, or min-max)", what,
-		       text);
+	return mu_fail_cause(err, MU_ENODECOUNT, MU_CAUSE_OPTION_VALUE,
+			     "Invalid %s specification: \"%s\" (a count, or min-max)", what, text);
 }
 
 /* TEXT is "FIRST-END:STEP". */

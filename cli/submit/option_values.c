@@ -217,7 +217,8 @@ static bool both_given(const struct cli_args *args, int first, int second)
 
 static bool tests_program(const struct cli *c)
 {
-	return getenv("SLURM_TEST_EXEC") || mu_list_has(c->conf.launch, mu_conf_words[MU_WORD_LaunchParameters_test_exec].name);
+	return getenv("SLURM_TEST_EXEC") ||
+	       mu_list_has(c->conf.launch, mu_conf_words[MU_WORD_LaunchParameters_test_exec].name);
 }
 
 static int check_combinations(struct cli *c, const struct cli_args *args, struct mu_err *err)

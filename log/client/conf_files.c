@@ -439,7 +439,8 @@ static Mu__KeyList list_unsupported(const char *path, const Mu__Config *config, 
 	const char *text = NULL;
 
 	/* A sandbox runs no job, and has the settings of the cluster that it copies. */
-	if (mu_conf_is_sandbox(config) || read_parsed_file(&r, path, CONF_FILES_MAIN, &text, &(struct mu_err){0}))
+	if (mu_conf_is_sandbox(config) ||
+	    read_parsed_file(&r, path, CONF_FILES_MAIN, &text, &(struct mu_err){0}))
 		return u.list;
 	u.list = mu_conf_unsupported(path, text, on_parser_read, &r, arena);
 	unread_files_report(path, config, add_unsupported, &u);

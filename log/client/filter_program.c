@@ -36,7 +36,12 @@ static int run_check(const Mu__Config *config, const char *option, const char *s
 		     struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	char *argv[] = {NULL, (char *)option, (char *)script, config->cluster_name, mu_arena_printf(&arena, "%u", slurm_uid), NULL};
+	char *argv[] = {NULL,
+			(char *)option,
+			(char *)script,
+			config->cluster_name,
+			mu_arena_printf(&arena, "%u", slurm_uid),
+			NULL};
 	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
 	int status = 0;
 
@@ -62,7 +67,8 @@ int filter_script_check(const Mu__Config *config, const char *conf_path, uint32_
 	return run_check(config, "--check", filter_script_path(conf_path, &arena), slurm_uid, err);
 }
 
-int filter_cli_script_check(const Mu__Config *config, const char *conf_path, uint32_t slurm_uid, struct mu_err *err)
+int filter_cli_script_check(const Mu__Config *config, const char *conf_path, uint32_t slurm_uid,
+			    struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const char *path = mu_conf_word_text(config, MU_WORD_CliFilterParameters_cli_filter_lua_path, &arena);
@@ -70,6 +76,7 @@ int filter_cli_script_check(const Mu__Config *config, const char *conf_path, uin
 	if (!mu_cli_lua_listed(mu_conf_CliFilterPlugins(config)))
 		return 0;
 	if (!path)
-		path = mu_arena_printf(&arena, "%.*s" MU_CLI_SCRIPT, (int)(basename(conf_path) - conf_path), conf_path);
+		path = mu_arena_printf(&arena, "%.*s" MU_CLI_SCRIPT, (int)(basename(conf_path) - conf_path),
+				       conf_path);
 	return run_check(config, "--check-cli", path, slurm_uid, err);
 }

@@ -19,6 +19,7 @@ char *filter_script_path(const char *conf_path, struct mu_arena *arena);
 int filter_script_check(const Mu__Config *config, const char *conf_path, uint32_t slurm_uid,
 			struct mu_err *err);
 /* The same for cli_filter.lua. */
-int filter_cli_script_check(const Mu__Config *config, const char *conf_path, uint32_t slurm_uid, struct mu_err *err);
+int filter_cli_script_check(const Mu__Config *config, const char *conf_path, uint32_t slurm_uid,
+			    struct mu_err *err);
 
 #endif

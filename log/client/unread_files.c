@@ -66,7 +66,8 @@ static void check_unread_files(struct check *k)
 		else
 			k->report(k->arg, MU_CONF_IGNORED, files[i].name);
 	}
-	if (!mu_cli_lua_listed(mu_conf_CliFilterPlugins(k->config)) && access(path_beside(k, MU_CLI_SCRIPT), F_OK) == 0)
+	if (!mu_cli_lua_listed(mu_conf_CliFilterPlugins(k->config)) &&
+	    access(path_beside(k, MU_CLI_SCRIPT), F_OK) == 0)
 		k->report(k->arg, MU_CONF_IGNORED, MU_CLI_SCRIPT);
 }
 

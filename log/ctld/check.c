@@ -136,7 +136,10 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 	/* It may need modules that only the hosts with commands have. */
 	if (!no_user && filter_cli_script_check(config, k->path, uid, &err))
 		on_finding(k, MU_CONF_WARNING,
-			   mu_arena_printf(&k->arena, "CliFilterPlugins=lua: sbatch, srun and salloc would fail on this host: %s", err.text));
+			   mu_arena_printf(
+			       &k->arena,
+			       "CliFilterPlugins=lua: sbatch, srun and salloc would fail on this host: %s",
+			       err.text));
 	lua_review(config, k->path, on_finding, k);
 	for (size_t i = 0; i < config->n_controller; i++) {
 		const char *name = config->controller[i]->name;

@@ -134,7 +134,8 @@ static const char *word_problem(struct conf *c, enum mu_conf_word word, const ch
 		    c->arena, "with %.60s, users cannot create tokens; write a number of seconds", text);
 	if (word == MU_WORD_SchedulerParameters_max_script_size &&
 	    mu_conf_word_number(c->config, word) > row->fallback)
-		return mu_arena_printf(c->arena, "%.80s is read as the maximum, %lld", text, (long long)row->fallback);
+		return mu_arena_printf(c->arena, "%.80s is read as the maximum, %lld", text,
+				       (long long)row->fallback);
 	if (mu_rate_limit_has_number(word)) /* mu_rate_limit_parse reports it. */
 		return NULL;
 	if (!mu_conf_word_given(c->config, word) && row->kind == CONF_STRICT_NUMBER)
@@ -260,9 +261,11 @@ int conf__check_confinement(struct conf *c)
 		return 0;
 	for (size_t i = 0; i < ROWS(keys); i++)
 		if (mu_conf_flag(c->config, keys[i]) && !mu_cgroup_conf_is_on(c->config, keys[i]))
-			return conf__fail(c, MU_EINVAL,
-					  "SlurmdParameters=compat_confinement no longer confines jobs; add task/cgroup to "
-					  "TaskPlugin, and write ConstrainCores=yes and ConstrainRAMSpace=yes in cgroup.conf");
+			return conf__fail(
+			    c, MU_EINVAL,
+			    "SlurmdParameters=compat_confinement no longer confines jobs; add task/cgroup to "
+			    "TaskPlugin, and write ConstrainCores=yes and ConstrainRAMSpace=yes in "
+			    "cgroup.conf");
 	return 0;
 }
 
@@ -274,7 +277,8 @@ static void report_time_slicing(struct conf *c)
 
 		if (count && strcmp(count, ":1") != 0)
 			conf__tell(c, MU_CONF_UNSUPPORTED, "PreemptMode=GANG",
-				   "there is no time slicing, so jobs that share CPUs would run at the same time; remove "
+				   "there is no time slicing, so jobs that share CPUs would run at the same "
+				   "time; remove "
 				   "GANG to accept that, or write OverSubscribe=FORCE:1 in the partitions");
 	}
 }

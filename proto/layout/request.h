@@ -18,7 +18,7 @@ uint64_t mu_spec_tasks(const Mu__JobSpec *spec, uint32_t nodes);
 uint32_t mu_spec_named_nodes(const Mu__JobSpec *spec);
 
 enum { MU_LISTED_NODES_MAX = 65536, MU_NODE_COUNTS_BYTES_MAX = 1024 }; /* of JobSpec.node_counts */
-enum { MU_GPU_TYPES_MAX = 4 };	 /* in the total of a job, --gpus */
+enum { MU_GPU_TYPES_MAX = 4 };					       /* in the total of a job, --gpus */
 enum { MU_GRES_TOTALS_MAX = 2 }; /* other resources of which a job requests a total */
 
 struct mu_job_counts {

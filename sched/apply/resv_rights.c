@@ -11,8 +11,8 @@ bool sch__resv_user_deletes(const struct sch_state *st, const Mu__Author *a, con
 	const struct sch_resv *r = c->row && c->remove && !c->create ? sch__resv(st, c->row->name) : NULL;
 	if (!r || !a->user || !sch__since(st, SCH_LEVEL_RESV_RULES))
 		return false;
-	bool applies_to_all =
-	    sch__since(st, SCH_LEVEL_USER_RESV_DELETE) && mu_conf_SlurmctldParameters_user_resv_delete(sch__conf(st));
+	bool applies_to_all = sch__since(st, SCH_LEVEL_USER_RESV_DELETE) &&
+			      mu_conf_SlurmctldParameters_user_resv_delete(sch__conf(st));
 	if (!applies_to_all && !sch__resv_flag(r, RESV_FLAG_USER_DELETE))
 		return false;
 	struct sch_resv_asker who = {

@@ -97,7 +97,8 @@ static void count_owner_plans(struct sch_cycle *c, struct owner owner, int plans
 	*count += (uint32_t)plans;
 }
 
-static bool owner_has_most_plans(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+static bool owner_has_most_plans(const struct sch_cycle *c, const struct sch_queue *q,
+				 const struct sch_job *job)
 {
 	for (uint32_t kind = 0; kind < OWNER_KINDS; kind++) {
 		if (!c->bounds->most_plans[kind])
@@ -155,8 +156,10 @@ void sch__plan_bounds_open(struct sch_cycle *c)
 
 	c->bounds = mu_arena_alloc(c->arena, sizeof(*c->bounds));
 	c->bounds->most_plans[BY_USER] = c->st->config.bf_max_user;
-	c->bounds->most_plans[BY_USER_AND_PARTITION] = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_user_part(sch__conf(c->st));
-	c->bounds->most_plans[BY_ASSOCIATION] = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_assoc(sch__conf(c->st));
+	c->bounds->most_plans[BY_USER_AND_PARTITION] =
+	    (uint32_t)mu_conf_SchedulerParameters_bf_max_job_user_part(sch__conf(c->st));
+	c->bounds->most_plans[BY_ASSOCIATION] =
+	    (uint32_t)mu_conf_SchedulerParameters_bf_max_job_assoc(sch__conf(c->st));
 	open_pools(c);
 	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {

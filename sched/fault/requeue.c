@@ -189,7 +189,8 @@ static int64_t longest_delay_sec(const struct sch_state *st)
 {
 	const Mu__Config *config = sch__conf(st);
 
-	if (sch__since(st, SCH_LEVEL_REQUEUE_DELAY) && mu_conf_word_given(config, MU_WORD_SchedulerParameters_requeue_delay))
+	if (sch__since(st, SCH_LEVEL_REQUEUE_DELAY) &&
+	    mu_conf_word_given(config, MU_WORD_SchedulerParameters_requeue_delay))
 		return mu_conf_SchedulerParameters_requeue_delay(config);
 	return MU_MIN(mu_conf_AuthInfo_cred_expire(config), mu_conf_AuthInfo_cred_expire(NULL));
 }

@@ -40,11 +40,11 @@ struct sch_shape {
 	enum sch_mem_kind mem_kind;
 	uint32_t tasks_per_gpu;
 	bool exclusive, overcommit, contiguous, spread;
-	bool by_partition;	 /* CPUs and memory are as asked, and each partition resolves them */
-	bool fewest;		 /* of a range of nodes the least, not the most */
-	bool grows;		 /* tasks follow from the number of nodes */
-	bool cpus_given;	 /* the job names its CPUs per task */
-	bool mincpus_selects;	 /* MINCPUS must be free on each node, but the tasks decide how many it gets */
+	bool by_partition;    /* CPUs and memory are as asked, and each partition resolves them */
+	bool fewest;	      /* of a range of nodes the least, not the most */
+	bool grows;	      /* tasks follow from the number of nodes */
+	bool cpus_given;      /* the job names its CPUs per task */
+	bool mincpus_selects; /* MINCPUS must be free on each node, but the tasks decide how many it gets */
 	bool gpus_without_tasks; /* --gpus, and no option that implies a number of tasks */
 	bool user_only;		 /* shares nodes with jobs of its user only */
 	bool arbitrary;		 /* REQUIRED may name a node once for each of its tasks */
@@ -65,8 +65,8 @@ struct sch_shape {
 	int64_t switches_wait_sec;
 	struct sch_str *features, *prefer, *batch, *required, *excluded;
 	struct sch_str *node_counts; /* as in JobSpec; NULL: any from NODES_MIN to NODES_MAX */
-	bool near, anywhere; /* only CPUs near its devices; whichever CPUs */
-	bool own_spec;	     /* leaves these to the system, instead of what the node keeps */
+	bool near, anywhere;	     /* only CPUs near its devices; whichever CPUs */
+	bool own_spec;		     /* leaves these to the system, instead of what the node keeps */
 	uint32_t spec_cores, spec_threads;
 	uint32_t socket_gpus;  /* --gpus-per-socket; ASK has the count for SOCKETS of them */
 	uint8_t socket_spread; /* enum mu_spread: the second level of --distribution */

@@ -20,7 +20,7 @@ struct sch_need { /* a shape in one partition */
 	enum sch_mem_kind mem_kind;
 	uint64_t mem_mib; /* SCH_MEM_NODE with 0: all memory */
 	bool exclusive, by_core, by_socket, memory;
-	bool takes_all;	      /* it gets all CPUs and devices of a node, and without EXCLUSIVE shares the CPUs */
+	bool takes_all; /* it gets all CPUs and devices of a node, and without EXCLUSIVE shares the CPUs */
 	bool charges_threads; /* BY_CORE only because of --threads-per-core: idle threads are not charged */
 	bool emptiest;	      /* the nodes with the most idle CPUs come first */
 	uint32_t node_cpus;   /* as in struct sch_resolved */

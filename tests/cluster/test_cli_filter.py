@@ -22,7 +22,8 @@ def test_cli_filter_configless(t):
     login.run("SLURM_CONF_SERVER=localhost sbatch --wrap true", user=USER).refused("cli_filter.lua", "scontrol reconfigure")
     head.run("cat >/etc/slurm/cli_filter.lua <<'END'\n%sEND\nscontrol reconfigure" % SCRIPT).ok()
     node.wait_output("cat %scli_filter.lua" % CACHE, "slurm_cli_pre_submit")
-    equal(login.run("SLURM_CONF_SERVER=localhost salloc -Q true", user=USER).ok().out, "salloc\tLua 5.1\t00:07:00\n", "a host without files")
+    equal(login.run("SLURM_CONF_SERVER=localhost salloc -Q true", user=USER).ok().out,
+          "salloc\tLua 5.1\t00:07:00\n", "a host without files")
     equal(node.run("srun true", user=USER).ok().out, "srun\tLua 5.1\t00:07:00\n", "a host with a cache")
 
 

@@ -137,7 +137,8 @@ int ctl_setup(struct ctl *c, struct mu_err *err)
 	if (code)
 		return code;
 	if (!c->conf->local_error)
-		c->conf->local_error = (char *)conf_files_first_unsupported(c->opt.conf_path, c->conf, &c->conf_arena);
+		c->conf->local_error =
+		    (char *)conf_files_first_unsupported(c->opt.conf_path, c->conf, &c->conf_arena);
 	(void)files_make_dirs(c->run_dir, 0755);
 	code = ctl_own_dir(c, c->state_dir, err);
 	if (!code)
