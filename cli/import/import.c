@@ -242,9 +242,8 @@ static int import_jobs(struct cli *c, struct spool *s, struct mu_err *err)
 	printf("Jobs:     %" PRIu64 " records added, %" PRIu64 " already present; the next job ID is %u\n",
 	       result.added, s->runs - result.added - result.expired, result.next_job_id);
 	if (result.expired)
-		printf("          %" PRIu64
-		       " records are left out, because MusterKeepJobs has purged their period\n",
-		       result.expired);
+		printf("          %" PRIu64 " records are left out, because %s has purged their period\n",
+		       result.expired, result.expired_by);
 	if (!result.ids_continue)
 		cli_warning(c, "job IDs do not continue, because the export has ID %u and MaxJobId is %u",
 			    s->max_id, result.max_job_id);

@@ -212,8 +212,8 @@ static int read_cluster(struct cli *c, Mu__ClusterRow *ret, struct mu_err *err)
 	return 0;
 }
 
-/* Finds the time before which retention has purged job records; 0 if it has not. */
-static int read_kept_from(struct cli *c, int64_t *ret_usec, struct mu_err *err)
+/* Finds the time before which retention has purged job records, or 0, and the key that has done so. */
+static int read_kept_from(struct cli *c, int64_t *ret_usec, const char **ret_key, struct mu_err *err)
 {
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__Query query = cli_query_for(MU__WHAT__WHAT_ACCT);
@@ -225,8 +225,10 @@ static int read_kept_from(struct cli *c, int64_t *ret_usec, struct mu_err *err)
 	request.query = &query;
 	int code = cli_ask_done(c, &request, &reply, err);
 
-	if (!code && reply->answer_case == MU__REPLY__ANSWER_ROWS)
+	if (!code && reply->answer_case == MU__REPLY__ANSWER_ROWS) {
 		*ret_usec = reply->rows->kept_from_usec;
+		*ret_key = mu_arena_strdup(&c->arena, reply->rows->kept_rule ? reply->rows->kept_rule : "");
+	}
 	return code;
 }
 
@@ -238,7 +240,7 @@ int upload_spool(struct cli *c, struct spool *s, struct upload_result *ret, stru
 
 	*ret = (struct upload_result){0};
 	code = code ? code : muster_held_config(c, &config, err);
-	code = code ? code : read_kept_from(c, &u->kept_from_usec, err);
+	code = code ? code : read_kept_from(c, &u->kept_from_usec, &ret->expired_by, err);
 	if (code)
 		return code;
 	u->cli = c;

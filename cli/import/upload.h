@@ -7,9 +7,10 @@
 #include "cli/import/spool.h"
 
 struct upload_result {
-	uint64_t added;	      /* runs; also set after a failure */
-	uint64_t expired;     /* runs that are left out, because retention has purged their period */
-	uint32_t next_job_id; /* of the cluster afterwards */
+	uint64_t added;		/* runs; also set after a failure */
+	uint64_t expired;	/* runs that are left out, because retention has purged their period */
+	const char *expired_by; /* the key that has purged their period */
+	uint32_t next_job_id;	/* of the cluster afterwards */
 	uint32_t max_job_id;
 	bool ids_continue; /* false: the export's IDs do not fit below MaxJobId */
 };

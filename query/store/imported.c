@@ -8,7 +8,9 @@
 #include "proto/value/tres.h"
 #include "query/store/batch.h"
 #include "query/store/hist.h"
+#include "query/store/keep.h"
 #include "query/store/pick.h"
+#include "query/store/reduced_record.h"
 
 enum { FLAGS_AT = 16 };
 
@@ -117,10 +119,17 @@ static int record_read(struct view_batch *b, uint32_t job, uint32_t number, stru
 
 static void record_write(struct view_batch *b, const struct record *r)
 {
-	struct mu_view kept = {mu_arena_dup(&b->pending.arena, r->value.data, r->value.len), r->value.len};
+	MU_CLEANUP(mu_buf_free) struct mu_buf reduced = {0};
+	const struct mu_buf *value = &r->value;
 	struct pick_job job;
 
 	pick_job(pick_bytes(record_row(r), PB_HistRow_job), &job);
+	if (view__purge_has_passed(b->v, MU_KEEP_JOB_DETAILS, job.end_usec)) {
+		view__record_reduced((struct mu_view){r->value.data, r->value.len}, &reduced);
+		value = &reduced;
+	}
+	struct mu_view kept = {mu_arena_dup(&b->pending.arena, value->data, value->len), value->len};
+
 	view__index_record(b, &job, job.id, mu_get_be32(r->key + 4), mu_get_be64(r->value.data), true);
 	view__put(b->v, b->wb, VIEW_HIST, r->key, sizeof r->key, kept.data, kept.len);
 	view__pending_put(b, VIEW_PENDING_HIST, r->key, sizeof r->key, kept, false);
@@ -139,6 +148,8 @@ static int add_steps(struct view_batch *b, struct record *r, const Mu__ImportedR
 
 	if (!old)
 		return mu_fail(err, MU_ECORRUPT, "cannot read the imported record of job %u", run->job->id);
+	if (view__purge_has_passed(b->v, MU_KEEP_STEPS, run->job->end_usec))
+		return 0;
 	for (size_t i = 0; i < old->n_step; i++)
 		mu_map_put_u64(&known, old->step[i]->step, old->step[i]);
 	added.step = mu_arena_alloc(arena, (run->n_step + 1) * sizeof *added.step);
@@ -165,7 +176,7 @@ static void add_record(struct view_batch *b, struct record *r, const Mu__Importe
 	j->end_pos = pos;
 	divide_allocation(j, arena);
 	row.step = run->step;
-	row.n_step = run->n_step;
+	row.n_step = view__purge_has_passed(b->v, MU_KEEP_STEPS, j->end_usec) ? 0 : run->n_step;
 	mu_pb_pack(&row.base, &r->value);
 	record_write(b, r);
 }

@@ -37,6 +37,16 @@ int64_t view__kept_usec(struct view *v, enum mu_keep_tier tier)
 	return usec;
 }
 
+bool view__purge_has_passed(struct view *v, enum mu_keep_tier tier, int64_t usec)
+{
+	pthread_mutex_lock(&v->lock);
+	bool is_due = v->keep_sec[tier] && usec < v->seen.time_usec - v->keep_sec[tier] * USEC;
+	bool has_passed = is_due && usec < v->kept_usec[tier];
+
+	pthread_mutex_unlock(&v->lock);
+	return has_passed;
+}
+
 void view__cut_set(struct view *v, uint64_t pos, int64_t usec)
 {
 	pthread_mutex_lock(&v->lock);

@@ -57,6 +57,8 @@ int view_base_begin(struct view *v, struct mu_err *err);
 
 int view__keep_open(struct view *v, struct mu_err *err); /* reads what was let go */
 int64_t view__kept_usec(struct view *v, enum mu_keep_tier tier);
+/* Whether what ended at USEC is due under TIER's present period, and no later round will go back to it. */
+bool view__purge_has_passed(struct view *v, enum mu_keep_tier tier, int64_t usec);
 /* The keys of a family from the byte FIRST up to END, which is not included. */
 struct view_range {
 	enum view_cf cf;

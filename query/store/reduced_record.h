@@ -4,8 +4,9 @@
 
 #include "query/store/store.h"
 
-/* Adds to WB a version of the record under KEY that lacks its steps, its request and its texts, and has the flag
- * VIEW_HIST_REDUCED. A record that is not there is no error. The caller holds the writer's lock. */
+/* Appends to OUT the stored RECORD without the requests and texts of its job and steps, and with the flag VIEW_HIST_REDUCED. */
+void view__record_reduced(struct mu_view record, struct mu_buf *out);
+/* Adds that version of the record under KEY to WB. A record that is not there is no error. The caller holds the writer's lock. */
 int view__record_reduce(struct view *v, rocksdb_writebatch_t *wb, const uint8_t key[8], struct mu_err *err);
 
 #endif

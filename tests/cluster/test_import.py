@@ -201,6 +201,21 @@ def test_import_after_a_purge(t):
     equal(raw_usage(c)["lab", ""], 200, "usage after the second import")
 
 
+@test(sizes="ci full", prolog=False)
+def test_import_behind_purged_details(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterKeepJobDetails": "0-00:00:03"})
+    now = int(time.time())
+    c.run("sacctmgr", "-i", "add", "account", "lab").ok()
+    import_jobs(c, HEADER + record(41, Submit=now - 3600)).ok()
+    wait_until("the purge", 60, lambda: not sacct(c, "JobID"), 0.5)
+    said = import_jobs(c, HEADER + record(41, Submit=now - 3600) + record(42, Submit=now - 7200)).ok().out
+    check("1 records are left out, because MusterKeepJobDetails" in said, "the import said %s", said)
+    equal(sacct(c, "JobID"), [], "the jobs after an older import")
+    report = c.run("sreport", "-nP", "-t", "seconds", "cluster", "AccountUtilizationByUser", "start=now-1day", "end=now",
+                   "format=Account,Login,Used").ok().out
+    check("lab||200" in report.splitlines(), "the usage of both jobs: %s", report)
+
+
 @test(seconds=180)
 def test_import_cluster(t):
     """Into a real cluster: fair-share, job IDs, marks, rights, repetition, and a controller that catches up by a snapshot."""
