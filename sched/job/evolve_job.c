@@ -655,7 +655,10 @@ void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 static int check_suspend(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 {
 	const struct sch_alloc *busy;
-	if (!ev->author->operator_ && !sch__may_manage(ev, j))
+	bool is_operator = ev->author->operator_;
+
+	/* A suspended job keeps its GPUs and memory unbilled, so no coordinator does this to their own. */
+	if (!is_operator && (!sch__may_manage(ev, j) || ev->author->uid == j->who->uid))
 		return sch__refuse(err, MU_EPERM);
 	if (j->state == JOB_PENDING || sch__awaits_next_run(ev->st, j))
 		return sch__refuse(err, MU_EPENDING);
@@ -665,7 +668,12 @@ static int check_suspend(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 		return j->state == JOB_SUSPENDED ? sch__refuse(err, MU_ESUSPENDED) : 0;
 	if (j->state != JOB_SUSPENDED)
 		return sch__refuse(err, MU_ENOTSUSPENDED);
-	if (!sch__resumes_on_busy_cpus(ev->st) && !sch__job_can_resume(ev->st, j, &busy))
+	if (!is_operator && j->run->preempted_by)
+		return mu_fail(err, MU_EPERM, "%s: job %u was preempted, so only an operator can resume it",
+			       mu_strerror(MU_EPERM), j->id);
+	bool may_overlap = is_operator && sch__resumes_on_busy_cpus(ev->st);
+
+	if (!may_overlap && !sch__job_can_resume(ev->st, j, &busy))
 		return mu_fail(err, MU_ENODEBUSY, "%s: CPUs of job %u on %s are in use",
 			       mu_strerror(MU_ENODEBUSY), j->id, busy->name->text);
 	return 0;
