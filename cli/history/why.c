@@ -218,9 +218,9 @@ static void print_factors(const struct cli *c, const char *name, const Mu__Prior
 	fprintf(c->out, "  %-10s priority %u", name, p->priority);
 	if (!p->basic)
 		fprintf(c->out, " = age %" PRIu64 " + assoc %" PRIu64 " + fairshare %" PRIu64 " + size %" PRIu64
-		       " + partition %" PRIu64 " + QOS %" PRIu64 " + TRES %" PRIu64 " - nice %" PRId64
+		       " + partition %" PRIu64 " + QOS %" PRIu64 " + TRES %" PRId64 " - nice %" PRId64
 		       " + site %" PRId64,
-		       p->age, p->assoc, p->fair, p->size, p->part, p->qos_part, p->tres, p->nice,
+		       p->age, p->assoc, p->fair, p->size, p->part, p->qos_part, (int64_t)p->tres, p->nice,
 		       (int64_t)p->site - (int64_t)p->responsive);
 	if (p->responsive_weight)
 		fprintf(c->out, " + responsive %" PRIu64, (uint64_t)p->responsive);

@@ -66,8 +66,10 @@ static uint64_t tres_parts(const struct sch_state *st, const struct sch_part *pa
 		bool own = part && sch__since(st, SCH_LEVEL_PRIORITIES) && !(p->licences >> i & 1);
 		ret->tres_factor[i] = normal((uint64_t)d->v[i], own ? part->total[i] : p->total[i], p->no_normal_tres);
 		if ((int64_t)p->tres_weight[i] < 0 && sch__since(st, SCH_LEVEL_NEGATIVE_WEIGHTS)) {
-			*penalty =
-			    mu_fixed_add(*penalty, sch__weigh(-p->tres_weight[i], ret->tres_factor[i]));
+			uint64_t points = sch__weigh(-p->tres_weight[i], ret->tres_factor[i]);
+
+			ret->tres[i] = -points;
+			*penalty = mu_fixed_add(*penalty, points);
 			continue;
 		}
 		ret->tres[i] = sch__weigh(p->tres_weight[i], ret->tres_factor[i]);
@@ -99,6 +101,7 @@ void sch__factors(const struct sch_state *st, const struct sch_job *j, const str
 					       : sch__weigh(p->weight[i], ret->factor[i]);
 		sum = mu_fixed_add(sum, ret->part[i]);
 	}
+	ret->part[SCH_W_TRES] -= penalty;
 	ret->nice = spec->nice;
 	if (p->responsive)
 		ret->responsive = sch__responsive(st, j, age_usec(st, j) / SCH_USEC);

@@ -9,7 +9,8 @@ struct sch_factors {
 	uint64_t factor[SCH_WEIGHTS]; /* Q32 */
 	uint64_t part[SCH_WEIGHTS];   /* weighted, whole */
 	uint64_t tres[SCH_TRES_MAX],
-	    tres_factor[SCH_TRES_MAX]; /* weighted, whole; part[SCH_W_TRES] is their sum */
+	    tres_factor
+		[SCH_TRES_MAX]; /* weighted, whole; part[SCH_W_TRES] is their sum. Read both as signed */
 	int64_t nice, site;
 	struct sch_responsive responsive; /* its points are part of SITE */
 	uint32_t priority;
