@@ -47,7 +47,7 @@ static int split_words(const char *text, size_t len, bool is_directive, struct m
 		end--;
 	if (end && text[end - 1] == '\\' && (end < 2 || text[end - 2] != '\\'))
 		len = end - 1;
-	for (;;) {
+	for (bool has_ended = false;;) {
 		struct mu_buf word MU_CLEANUP(mu_buf_free) = {0};
 		char quote = 0;
 		bool some = false;
@@ -76,9 +76,12 @@ static int split_words(const char *text, size_t len, bool is_directive, struct m
 		if (quote)
 			return mu_fail(err, MU_ESYNTAX, "Unmatched %c in [%.*s]", quote,
 				       (int)(len < 200 ? len : 200), text);
-		if (some && !word.len && is_directive)
-			break; /* As in Slurm, an empty word ends a directive. */
-		if (some)
+		/* As in Slurm, an empty word ends a directive. Slurm drops the rest of the line unread. */
+		if (some && has_ended)
+			return mu_fail(err, MU_ESYNTAX, "an empty word ends the directive before %.100s; remove it",
+				       word.len ? (char *)word.data : "another");
+		has_ended = some && !word.len && is_directive;
+		if (some && !has_ended)
 			words[count++] = mu_arena_strdup(arena, word.data ? (char *)word.data : "");
 	}
 	words[count] = NULL;

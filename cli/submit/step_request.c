@@ -9,6 +9,7 @@
 #include "cli/client/message.h"
 #include "cli/client/query.h"
 #include "cli/submit/spec.h"
+#include "proto/base/map.h"
 #include "proto/base/min_max.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/request.h"
@@ -76,18 +77,37 @@ static void check_ntasks_per_node(const struct cli *c, const struct cli_args *ar
 		cli_spec_drop_ntasks_per_node(NULL, spec);
 }
 
-/* Of a range in --nodes, a step takes as many as the job has left for it, and as it has tasks for. */
+/* How many of the job's nodes --exclude names. */
+static uint32_t count_excluded(const Mu__JobSpec *spec, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map excluded = {0};
+	const char *of_job = getenv("SLURM_JOB_NODELIST");
+	char **names;
+	size_t count;
+	uint32_t found = 0;
+
+	if (!spec->nodes_excluded || !of_job ||
+	    mu_hostlist_expand(spec->nodes_excluded, NODES_MAX, arena, &names, &count, NULL))
+		return 0;
+	for (size_t i = 0; i < count; i++)
+		mu_map_put_str(&excluded, names[i], names[i]);
+	if (mu_hostlist_expand(of_job, NODES_MAX, arena, &names, &count, NULL))
+		return 0;
+	for (size_t i = 0; i < count; i++)
+		if (mu_map_get_str(&excluded, names[i]))
+			found++;
+	return found;
+}
+
+/* Of a range in --nodes, a step takes as many as the job has left for it, and as it has tasks for.
+ * As in Slurm, a list is only a range here. */
 static void take_most_nodes(const struct cli_args *args, uint32_t job_nodes, struct mu_arena *arena,
 			    Mu__JobSpec *spec)
 {
-	char **names = NULL;
-	size_t excluded = 0;
-
-	if (!cli_args_on_line(args, OPT_nodes) || cli_args_has(args, OPT_relative) ||
-	    (spec->nodes_excluded &&
-	     mu_hostlist_expand(spec->nodes_excluded, NODES_MAX, arena, &names, &excluded, NULL)))
+	if (!cli_args_on_line(args, OPT_nodes) || cli_args_has(args, OPT_relative))
 		return;
-	uint32_t most = MU_MIN(spec->nodes_max, job_nodes - (uint32_t)MU_MIN(excluded, (size_t)job_nodes));
+	uint32_t excluded = count_excluded(spec, arena);
+	uint32_t most = MU_MIN(spec->nodes_max, job_nodes - MU_MIN(excluded, job_nodes));
 
 	if (spec->has_ntasks)
 		most = MU_MIN(most, spec->ntasks);

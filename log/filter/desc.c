@@ -292,6 +292,13 @@ static struct value get_min_nodes(struct desc *d, const struct field *f)
 	return desc_counts(d).min_nodes;
 }
 
+/* A new range replaces the list of --nodes. */
+static int set_nodes(struct desc *d, const struct field *f, struct value v, struct mu_err *err)
+{
+	d->spec->node_counts = NULL;
+	return set_member(d, f, v, err);
+}
+
 static struct value get_max_nodes(struct desc *d, const struct field *f)
 {
 	return desc_counts(d).max_nodes;
@@ -634,12 +641,12 @@ static const struct field fields[] = {
     ZERO("immediate"),
     OWN("mail_type", U16, mail_type, "mail_type"),
     UNSET("max_cpus", U32),
-    {"max_nodes", get_max_nodes, set_member, .type = U32, .member = "nodes_max"},
+    {"max_nodes", get_max_nodes, set_nodes, .type = U32, .member = "nodes_max"},
     GRES("mem_per_tres", GRES_MEMORY, "mem_gpu_mib"),
     OWN("min_cpus", U32, min_cpus, NULL),
     {"min_mem_per_cpu", get_member, set_memory, .type = PLAIN, .member = "mem_cpu_mib"},
     {"min_mem_per_node", get_member, set_memory, .type = PLAIN, .member = "mem_node_mib"},
-    {"min_nodes", get_min_nodes, set_member, .type = U32, .member = "nodes_min"},
+    {"min_nodes", get_min_nodes, set_nodes, .type = U32, .member = "nodes_min"},
     {"network", get_hint, set_hint, .hint = "network"},
     ZERO("ntasks_per_board"),
     MEMBER("ntasks_per_gpu", U16, "ntasks_per_gpu"),

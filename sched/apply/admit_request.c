@@ -33,7 +33,7 @@ static bool allows_time(const struct sch_state *st, const struct sch_want *want,
 static int check_time_min(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *want,
 			  struct mu_err *err)
 {
-	if (!spec->has_time_min_sec)
+	if (!spec->time_min_sec)
 		return 0;
 	for (uint32_t i = 0; i < want->part_count && spec->time_min_sec > 0; i++)
 		if (allows_time(st, want, want->part[i], spec->time_min_sec))
