@@ -1,7 +1,7 @@
 """A setting whose rule Muster would lose cannot come into a cluster."""
 import pathlib
 
-from harness import check, equal, local, test, wait_until
+from harness import TOP, check, equal, local, test, wait_until
 from plain_hosts import Site
 from test_first_start import HEAD, N1
 
@@ -73,3 +73,24 @@ def test_missing_protection_at_first_start(t):
     head.run("slurmctld -D").refused("Cannot bootstrap", "MCSPlugin=mcs/group")
     head.configure(*HEAD, N1)
     head.run("slurmctld && sinfo").ok()
+
+
+@test(prolog=False)
+def test_protections_in_helm_hook(t):
+    """The chart's script runs here without Kubernetes."""
+    c = t.cluster(controllers=1, nodes=1)
+    base = pathlib.Path(c.dir, "muster.conf").read_text()
+    directories = [pathlib.Path(c.dir, name) for name in ("new", "current")]
+
+    def hook(*texts):
+        for directory, text in zip(directories, texts):
+            directory.mkdir(exist_ok=True)
+            local.write(str(directory / "slurm.conf"), base + text)
+        return c.run("sh", TOP + "/deploy/helm/muster/files/check", *map(str, directories))
+    labels = "MCSPlugin=mcs/group\n"
+    hook("", labels).ok()
+    check("upgrade goes on" in hook("MaxArraySize=7\n" + labels, labels).ok().out, "the hook does not mention the kept setting")
+    hook(labels, "").refused("does not have yet", "MCSPlugin=mcs/group")
+    added = hook(labels + "TLSType=tls/s2n\n", labels).refused("does not have yet").err.partition("does not have yet")[2]
+    check("TLSType" in added and "MCSPlugin" not in added, "the settings to correct: %s", added)
+    hook(labels + "NoSuchKey=1\n", labels + "NoSuchKey=1\n").refused("NoSuchKey")

@@ -36,17 +36,20 @@ spec:
       containers:
         - name: check
           {{- include "muster.container" . | nindent 10 }}
-          args: [musterd, -t]
+          args: [sh, -c, {{ .Files.Get "files/check" | toJson }}, check, /etc/slurm, /etc/slurm-current]
           resources:
             requests: {cpu: 10m, memory: 32Mi}
           volumeMounts:
             - {name: config, mountPath: /etc/slurm}
+            - {name: muster-current, mountPath: /etc/slurm-current}
             {{- range .Values.controller.volumeMounts }}
             - {{ toJson . }}
             {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ .Release.Name }}-check, defaultMode: 493}
+        - name: muster-current
+          configMap: {name: {{ .Release.Name }}-config, defaultMode: 493, optional: true}
         {{- range .Values.controller.volumes }}
         - {{ toJson . }}
         {{- end }}
