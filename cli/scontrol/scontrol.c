@@ -152,7 +152,15 @@ static int check_new_settings(struct cli *c, const Mu__ReconfigureAsk *ask, stru
 		return 0;
 	if (muster_held_config(c, &active, err))
 		return err->code;
-	return mu_conf_check_new_settings(ask, active->config, err);
+	Mu__KeyList found = mu_conf_new_settings(ask, active->config, &c->arena);
+
+	for (size_t i = 0; i < found.n_key; i++)
+		cli_error(c, "%s", found.key[i]->value);
+	if (!found.n_key)
+		return 0;
+	return mu_fail(err, MU_EINVAL,
+		       "The configuration is unchanged. Correct the settings above, and run this command again. They have no "
+		       "effect now, also if an earlier release has accepted them, so removing them changes nothing for jobs");
 }
 
 int scontrol_reconfigure(struct scontrol *s)

@@ -431,7 +431,8 @@ static void add_unsupported(void *arg, enum mu_conf_finding kind, const char *te
 				 mu_arena_strdup(u->arena, text), u->arena);
 }
 
-/* As mu_conf_unsupported, with the files that only unread_files.h looks at. No active configuration has their settings. */
+/* As mu_conf_unsupported, with the files that only unread_files.h looks at. Their settings have an empty key, because
+ * an active configuration says nothing about those files. */
 static Mu__KeyList list_unsupported(const char *path, const Mu__Config *config, struct mu_arena *arena)
 {
 	struct reading r = {.path = path, .set = new_set(arena)};
@@ -443,7 +444,11 @@ static Mu__KeyList list_unsupported(const char *path, const Mu__Config *config, 
 	    read_parsed_file(&r, path, CONF_FILES_MAIN, &text, &(struct mu_err){0}))
 		return u.list;
 	u.list = mu_conf_unsupported(path, text, on_parser_read, &r, arena);
+	size_t parsed_count = u.list.n_key;
+
 	unread_files_report(path, config, add_unsupported, &u);
+	for (size_t i = parsed_count; i < u.list.n_key; i++)
+		u.list.key[i]->key = "";
 	return u.list;
 }
 

@@ -83,3 +83,28 @@ def test_refusal_beside_old_controller(t):
     c.run("scontrol", "reconfigure").ok()
     wait_until("the corrected configuration", 30, lambda: "mcs/group" not in c.run("scontrol", "show", "config").ok().out)
     c.run("srun", "true", user=USER).ok()
+
+
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+def test_upgrade_with_unstored_settings(t):
+    """The active configuration does not show that the previous release has accepted these."""
+    c, new = upgrades.start_previous(t, gpus=0, settings=SETTINGS)
+    conf, plugins = pathlib.Path(c.dir, "muster.conf"), pathlib.Path(c.dir, "plugstack.conf")
+    base = conf.read_text()
+    kept = base + "PreemptType=preempt/qos\nPreemptMode=REQUEUE,PRIORITY\nPowerAction=off Program=/bin/true\n"
+    conf.write_text(kept)
+    plugins.write_text("required site.so\n")
+    c.run("scontrol", "reconfigure").ok()
+    upgrades.install(c, new)
+    wait_upgraded(c)
+
+    c.run("scontrol", "reconfigure").refused("plugstack.conf:1", "set MusterSpank=yes, or remove this line", "unchanged")
+    plugins.unlink()
+    c.run("scontrol", "reconfigure").ok()
+    conf.write_text(kept + "MaxArraySize=7\n")
+    lines = base.count("\n")
+    c.run("scontrol", "reconfigure").refused("line %d: PreemptMode=PRIORITY" % (lines + 2), "remove this word",
+                                             "line %d: PowerAction" % (lines + 3), "remove this line")
+    conf.write_text(base + "PreemptType=preempt/qos\nPreemptMode=REQUEUE\nMaxArraySize=7\n")
+    c.run("scontrol", "reconfigure").ok()
+    c.run("sbatch", "-H", "--array=7", "--wrap", "true").refused("array")
