@@ -9,6 +9,7 @@
 #include "cli/doctor/slurm_remains.h"
 #include "proto/config/adopt_options.h"
 #include "proto/config/conf.h"
+#include "proto/config/prolog_flags.h"
 
 #define PAM_DIR "/etc/pam.d/"
 #define SESSION_LINE "session required pam_slurm_adopt.so"
@@ -170,7 +171,7 @@ static void check_adoption(struct doctor *d)
 	read_stack(&s, "sshd", NULL);
 	if (!s.adopt)
 		return;
-	if (!mu_conf_PrologFlags_Contain(config) && !mu_conf_PrologFlags_X11(config)) {
+	if (!mu_conf_has_extern_step(config)) {
 		report_fault(
 		    &d->report, CHECK_LOGINS,
 		    "%s uses pam_slurm_adopt.so, but jobs have no extern step, so no login can join one",

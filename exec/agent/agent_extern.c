@@ -15,6 +15,7 @@
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
+#include "proto/config/prolog_flags.h"
 #include "proto/value/states.h"
 #include "proto/value/usage.h"
 
@@ -50,7 +51,7 @@ void agent_extern_open(struct agent *a, struct agent_attempt *t)
 	const struct exe_cgroup_limits inherited = {.sparse = true};
 	struct mu_err err = {0};
 
-	if (!mu_conf_PrologFlags_Contain(a->live) && !mu_conf_PrologFlags_X11(a->live))
+	if (!mu_conf_has_extern_step(a->live))
 		return;
 	if (!exe_cgroup_exists(&a->host, t->cgroup) || access(file_of(t, &arena), F_OK) == 0)
 		return;

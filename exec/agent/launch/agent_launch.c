@@ -41,6 +41,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/conf_cgroup.h"
 #include "proto/config/imex.h"
+#include "proto/config/prolog_flags.h"
 #include "proto/layout/layout.h"
 #include "proto/schema/pb.h"
 #include "proto/value/export_list.h"
@@ -742,7 +743,7 @@ static int64_t steady_end_usec(int64_t start_usec, int64_t span_usec, int64_t wa
 bool agent_extern_row(const struct agent *a, struct agent_attempt *t, bool over, Mu__StepRow *ret)
 {
 	const Mu__AttemptOrder *o = t->order;
-	if (!o->batch_host || !(mu_conf_PrologFlags_Contain(a->live) || mu_conf_PrologFlags_X11(a->live)))
+	if (!o->batch_host || !mu_conf_has_extern_step(a->live))
 		return false;
 	mu__step_row__init(ret);
 	ret->has_job = ret->has_attempt = ret->has_step = ret->has_state = ret->has_start_usec =

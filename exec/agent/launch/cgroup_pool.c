@@ -10,6 +10,7 @@
 #include "exec/cgroup/cgroup_reuse.h"
 #include "exec/common/spool.h"
 #include "proto/config/conf.h"
+#include "proto/config/prolog_flags.h"
 
 struct idle {
 	struct mu_hash kind;
@@ -66,9 +67,8 @@ static bool take(const struct agent *a, struct agent_attempt *t, const char *lab
 		 const struct exe_cgroup_limits *limits)
 {
 	/* A login that is about to join the extern step, or a step from another node, must not find another job there. */
-	bool is_entered_from_outside = mu_conf_PrologFlags_Contain(a->live) ||
-				       mu_conf_PrologFlags_X11(a->live) || t->order->n_alloc > 1 ||
-				       t->order->n_het;
+	bool is_entered_from_outside =
+	    mu_conf_has_extern_step(a->live) || t->order->n_alloc > 1 || t->order->n_het;
 
 	t->keeps_cgroups =
 	    t->reuses && limits->cpus && !is_entered_from_outside && exe_cgroup_split(&a->host, &parts);

@@ -14,6 +14,7 @@
 #include "log/os/spawn.h"
 #include "proto/base/bits.h"
 #include "proto/config/conf.h"
+#include "proto/config/prolog_flags.h"
 #include "proto/schema/pb.h"
 #include "proto/value/spank_env.h"
 
@@ -90,7 +91,7 @@ void plugin_host_order(const struct agent *a, const struct agent_attempt *t, Mu_
 	o->job_mem_mib = job->here ? job->here->mem_mib : 0;
 	o->job_tasks = job->ntasks;
 	o->restarts = job->restarts;
-	o->extern_step = mu_conf_PrologFlags_Contain(a->live) || mu_conf_PrologFlags_X11(a->live);
+	o->extern_step = mu_conf_has_extern_step(a->live);
 	for (size_t i = 0; i < job->n_alloc; i++)
 		o->job_nodes += i < job->n_alloc_repeat ? job->alloc_repeat[i] : 1;
 }
