@@ -213,11 +213,10 @@ static bool in_partition(const Mu__Query *q, const struct pick_job *job)
 	return false;
 }
 
-/* In a partition that is hidden from those who do not ask for all; people see their own jobs there. */
+/* In a partition that is hidden from those who do not ask for all, even from the job's owner. */
 static bool in_hidden(const struct answer *a, const struct pick_job *job)
 {
-	return a->hidden.count && job->uid != a->caller->uid &&
-	       mu_map_get(&a->hidden, job->partition.data, job->partition.len);
+	return a->hidden.count && mu_map_get(&a->hidden, job->partition.data, job->partition.len);
 }
 
 /* Accounting ignores the letter case of names. The queue does so only if the query asks for it, as squeue

@@ -230,7 +230,7 @@ def test_environment(t):
 
 @test(sizes="ci full", build="plain")
 def test_private_data(t):
-    """PrivateData keeps people to themselves; others' jobs in a hidden partition are for those who ask for all."""
+    """PrivateData keeps people to themselves; jobs in a hidden partition are for those who ask for all."""
     c = t.cluster(controllers=1, nodes=1, settings={"PrivateData": "accounts,users,usage"})
     c.run("sacctmgr", "-i", "add", "account", "bio,chem").ok()
     c.run("sacctmgr", "-i", "add", "user", USER, "account=bio").ok()
@@ -247,7 +247,7 @@ def test_private_data(t):
     theirs = c.sbatch("-H", "--wrap", "true")
     own = c.sbatch("-H", "--wrap", "true", user=USER)
     c.run("scontrol", "update", "partition=debug", "hidden=yes").ok()
-    for words, user, jobs in (([], USER, [own]), (["-a"], USER, [theirs, own]), (["-p", "debug"], USER, [theirs, own]), ([], None, [theirs, own]),
+    for words, user, jobs in (([], USER, []), (["-a"], USER, [theirs, own]), (["-p", "debug"], USER, [theirs, own]), ([], None, [theirs, own]),
                               (["-j", theirs], USER, [theirs])):
         equal(sorted(int(n) for n in c.run("squeue", "-h", "-o", "%i", *words, user=user).ok().out.split()), jobs, "squeue %s of %s" % (words, user))
 

@@ -245,7 +245,7 @@ static int make_query(struct web_request *r, Mu__Query *query)
 	query->partition = view_list(r, "partition", &query->n_partition);
 	query->node = view_list(r, "node", &query->n_node);
 	query->has_slim = query->slim = query->has_skip_hidden = 1;
-	query->skip_hidden = !query->n_partition;
+	query->skip_hidden = !query->n_partition && !query->n_user;
 	query->has_with_quotas = query->with_quotas = 1;
 	query->has_with_starts = query->with_starts = true;
 	cli_job_fields_add(query, view_job_label_fields, &r->arena);
