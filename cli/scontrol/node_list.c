@@ -20,6 +20,26 @@ static int ask(struct cli *c, Mu__NodeUpdate *u, struct mu_err *err)
 	return cli_ask_done(c, cli_event_request(c, &event), NULL, err);
 }
 
+/* A copy of CONFIG that also has a node set for each feature{NAME} of U. */
+static Mu__Config with_feature_sets(const Mu__Config *config, const Mu__NodeUpdate *u, struct mu_arena *arena)
+{
+	Mu__Config copy = *config;
+
+	copy.node_set = (Mu__NodeSetConf **)mu_arena_alloc(arena, (config->n_node_set + u->n_node + 1) *
+								      sizeof(Mu__NodeSetConf *));
+	for (size_t i = 0; i < config->n_node_set; i++)
+		copy.node_set[i] = config->node_set[i];
+	for (size_t i = 0; i < u->n_node; i++) {
+		Mu__NodeSetConf set = MU__NODE_SET_CONF__INIT;
+
+		set.name = u->node[i];
+		set.feature = mu_feature_of_function(set.name, arena);
+		if (set.feature)
+			copy.node_set[copy.n_node_set++] = mu_arena_dup(arena, &set, sizeof set);
+	}
+	return copy;
+}
+
 /* Replaces the node sets of U by their nodes, and removes the unknown names. Returns how many those were, or -1. */
 static int resolve_names(struct cli *c, Mu__NodeUpdate *u)
 {
@@ -46,7 +66,9 @@ static int resolve_names(struct cli *c, Mu__NodeUpdate *u)
 	named.nodes = (char *)list.data;
 	named.node = u->node;
 	named.n_node = u->n_node;
-	mu_partition_extend(held->config, &named, nodes, count, &c->arena);
+	Mu__Config config = with_feature_sets(held->config, u, &c->arena);
+
+	mu_partition_extend(&config, &named, nodes, count, &c->arena);
 	u->node = named.node;
 	u->n_node = 0;
 	for (size_t i = 0; i < named.n_node; i++)

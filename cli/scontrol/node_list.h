@@ -5,7 +5,7 @@
 
 #include "cli/scontrol/scontrol.h"
 
-/* U may also name node sets. Prints each refusal after WHAT, and returns the exit code. */
+/* U may also name node sets and feature{NAME}. Prints each refusal after WHAT, and returns the exit code. */
 int scontrol_send_to_nodes(struct scontrol *s, const Mu__NodeUpdate *u, const char *what);
 
 #endif

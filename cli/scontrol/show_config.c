@@ -348,6 +348,8 @@ static void collect(struct listing *l)
 	set(l, "SLURM_VERSION", MU_SLURM_VERSION);
 	if (!strcmp(mu_conf_TopologyPlugin(l->config), "topology/flat"))
 		set(l, "TopologyPlugin", "topology/default");
+	if (strcmp(mu_conf_text(l->config, MU_KEY_PreemptExemptTime), "UNLIMITED") == 0)
+		set(l, "PreemptExemptTime", "NONE");
 	expand_flags(l, MU_KEY_AccountingStorageEnforce, "none");
 	expand_flags(l, MU_KEY_PrivateData, "none");
 	expand_flags(l, MU_KEY_PrologFlags, NULL);

@@ -427,6 +427,12 @@ static int change_partition(struct scontrol *s, const struct scontrol_pair *pair
 		cli_error(s->cli, "No changes specified");
 		return 1;
 	}
+	bool allows_nodes = !conf.has_max_nodes || conf.max_nodes;
+
+	if (create && !conf.has_min_nodes && allows_nodes) { /* As in Slurm; a partition of the file has 0. */
+		conf.has_min_nodes = true;
+		conf.min_nodes = 1;
+	}
 	u.has_create = 1;
 	u.create = create;
 	e.kind_case = MU__EVENT__KIND_PARTITION_UPDATE;

@@ -10,6 +10,7 @@
 #include "proto/config/conf_power.h"
 #include "proto/config/cpu_bind.h"
 #include "proto/config/line_keys.h"
+#include "proto/config/partition_nodes.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
 
@@ -578,11 +579,9 @@ static int set_line(struct conf *c, struct conf__line *line)
 /* NULL if there is no such set. The first use of feature{NAME} declares a set of that name. */
 static const struct conf__line *find_set(struct conf *c, const char *name)
 {
-	size_t prefix_len = strlen("feature{"), len = strlen(name);
-	bool is_function = strncmp(name, "feature{", prefix_len) == 0 && len > prefix_len + 1 && name[len - 1] == '}';
-	if (is_function && !mu_map_get_str(&c->set_at, name)) {
-		struct conf__pair pairs[] = {{"NodeSet", name},
-					     {"Feature", mu_arena_printf(c->arena, "%.*s", (int)(len - prefix_len - 1), name + prefix_len)}};
+	const char *feature = mu_feature_of_function(name, c->arena);
+	if (feature && !mu_map_get_str(&c->set_at, name)) {
+		struct conf__pair pairs[] = {{"NodeSet", name}, {"Feature", feature}};
 		struct conf__line line = {.pair = mu_arena_dup(c->arena, pairs, sizeof pairs), .count = 2};
 		keep_set(c, mu_arena_dup(c->arena, &line, sizeof line));
 	}

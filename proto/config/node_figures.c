@@ -43,6 +43,11 @@ uint32_t mu_node_specialized_cpus(const Mu__NodeRow *n, struct mu_buf *list)
 			if (mu_node_cpu_is_specialized(n, cpus, count, b))
 				mu_bits_set(&bits, b);
 	}
+	/* One thread stands for its whole core. */
+	for (uint32_t b = mu_bits_next(&bits, 0); b < cpus;
+	     b = mu_bits_next(&bits, (b / threads + 1) * threads))
+		for (uint32_t t = b / threads * threads; t < MU_MIN((b / threads + 1) * threads, cpus); t++)
+			mu_bits_set(&bits, t);
 	count = mu_bits_count(&bits);
 	if (list && count) {
 		size_t len = mu_bits_print(&bits, NULL, 0);

@@ -23,6 +23,15 @@ const Mu__NodeSetConf *mu_conf_node_set(const Mu__Config *config, const char *na
 	return NULL;
 }
 
+char *mu_feature_of_function(const char *name, struct mu_arena *arena)
+{
+	size_t prefix_len = strlen("feature{"), len = strlen(name);
+
+	if (strncmp(name, "feature{", prefix_len) != 0 || len <= prefix_len + 1 || name[len - 1] != '}')
+		return NULL;
+	return mu_arena_printf(arena, "%.*s", (int)(len - prefix_len - 1), name + prefix_len);
+}
+
 /* Returns the number of names in LIST, unless that is ALL. */
 static size_t read_list(struct selection *s, const char *list, struct mu_arena *arena, char ***ret_names)
 {

@@ -8,6 +8,9 @@
 /* NULL if CONFIG has no such set. */
 const Mu__NodeSetConf *mu_conf_node_set(const Mu__Config *config, const char *name);
 
+/* The feature that NAME stands for if it has the form feature{FEATURE}, in ARENA; otherwise NULL. */
+char *mu_feature_of_function(const char *name, struct mu_arena *arena);
+
 /* Appends to PART->node those of the COUNT NODES that it lacks and that PART->nodes selects through ALL or a set of
  * CONFIG. Takes the names of sets out of PART->node. The list is new, in ARENA, and borrows the names. */
 void mu_partition_extend(const Mu__Config *config, Mu__PartitionConf *part, Mu__NodeConf *const *nodes,
