@@ -577,6 +577,16 @@ static bool sets_priority(const struct sch_state *st, const struct change *c)
 	return c->spec.priority && sch__since(st, SCH_LEVEL_SET_PRIORITY);
 }
 
+/* A nice value does not apply to a priority that was set by hand. One that the author may not give is left to be refused. */
+static bool ignores_nice(const struct sch_ev *ev, const struct sch_job *j, const struct change *c, const Mu__JobSpec *old)
+{
+	bool has_set_priority = j->priority_fixed && old->priority;
+	bool replaces_priority = c->spec.has_priority || c->spec.has_hold;
+	bool is_allowed = c->spec.nice >= 0 || ev->author->operator_;
+
+	return has_set_priority && !replaces_priority && is_allowed && sch__since(ev->st, SCH_LEVEL_SET_PRIORITY);
+}
+
 static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct mu_err *err)
 {
 	struct sch_job requeued;
@@ -597,6 +607,10 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	if (j->state != JOB_PENDING && c->spec.ntasks == j->ntasks && sch__since(ev->st, SCH_LEVEL_UPDATE_CHECKS))
 		SCH_SET(&c->spec, ntasks, 0); /* It has that many already. */
 	drop_repeated_values(ev->st, j, old, &c->spec);
+	if (ignores_nice(ev, j, c, old)) {
+		c->spec.has_nice = false;
+		c->spec.nice = 0;
+	}
 	if (sets_priority(ev->st, c) && old->nice)
 		c->spec.has_nice = true; /* 0, unless the update has one */
 	merge(ev, c, old);
