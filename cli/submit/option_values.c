@@ -231,6 +231,8 @@ static int check_combinations(struct cli *c, const struct cli_args *args, struct
 	if (cli_args_written(args, OPT_exclusive) && cli_args_written(args, OPT_oversubscribe))
 		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
 				     "--exclusive and --oversubscribe options are mutually exclusive");
+	if (c->command == MU_SRUN && cli_args_on_line(args, OPT_exact) && cli_args_on_line(args, OPT_whole))
+		return mu_fail(err, MU_EINVAL, "--exact and --whole are mutually exclusive.");
 	if (c->command == MU_SRUN && tests_program(c) && args->word_count &&
 	    !cli_args_has(args, OPT_multi_prog) && !cli_find_program(&c->arena, args->words[0]))
 		return mu_fail_cause(err, MU_ENOENT, MU_CAUSE_NO_PROGRAM, "Can not execute %s",
