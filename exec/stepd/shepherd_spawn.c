@@ -36,6 +36,7 @@
 #include "exec/stepd/shepherd_libpmi.h"
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_spawn.h"
+#include "exec/stepd/shepherd_flow.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/stepd/shepherd_task.h"
 #include "exec/stepd/shepherd_user.h"
@@ -782,7 +783,7 @@ int shep_epilog_start(struct shep_step *s, struct shep_task *t)
 		dup2(report[1], STDERR_FILENO);
 		shep_task_epilogs(s, p);
 		if (shep_image_save_due(s) && shep_image_save(s, p, &err))
-			dprintf(STDERR_FILENO, "%s\n", err.text);
+			dprintf(STDERR_FILENO, "slurmstepd: error: %s\n", err.text);
 		_exit(0);
 	}
 	close(report[1]);
@@ -795,15 +796,31 @@ int shep_epilog_start(struct shep_step *s, struct shep_task *t)
 	return 0;
 }
 
+/* TEXT, which is changed, goes where the error output of T goes. */
+static void add_task_error(struct shep_step *s, struct shep_task *t, char *text, size_t len)
+{
+	if (s->order->pty) {
+		text[len - (text[len - 1] == '\n')] = 0;
+		for (char *rest = text; rest;)
+			shep_say_line(s, strsep(&rest, "\n"));
+	} else if (s->say_fd >= 0 && !t->err.to_file) {
+		if (faccessat(s->dir, EXE_SPOOL_FROZEN, F_OK, 0)) /* A successor may have the file. */
+			dprintf(s->say_fd, "%s", text);
+	} else {
+		shep_flow_add_error(s, t, (struct mu_view){(uint8_t *)text, len});
+	}
+}
+
 void shep_epilog_ended(struct shep_step *s, struct shep_task *t)
 {
-	char text[4096], *rest = text;
-	ssize_t n = read(t->epilog_report_fd, text, sizeof text - 1);
+	enum { PIPE_BYTES = 65536 };
+	static char text[PIPE_BYTES + 1];
+	ssize_t n = read(t->epilog_report_fd, text, PIPE_BYTES);
 	close(t->epilog_report_fd);
-	text[n > 0 ? n : 0] = 0;
-	for (const char *line; (line = strsep(&rest, "\n"));)
-		if (*line)
-			shep_say(s, "%s", line);
+	if (n <= 0)
+		return;
+	text[n] = 0;
+	add_task_error(s, t, text, (size_t)n);
 }
 
 static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, struct mu_err *err)

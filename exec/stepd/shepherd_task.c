@@ -34,8 +34,8 @@ static void enforce_limit(pid_t pid, time_t limit_sec, const sigset_t *child_sig
 	kill(-pid, SIGKILL);
 }
 
-/* Runs PROGRAM with its output in OUT (NULL: nowhere) and waits for it, at most LIMIT_SEC unless that is 0. Its wait
- * status, or -1. */
+/* Runs PROGRAM with its output in OUT (NULL: nowhere) and waits for it, at most LIMIT_SEC unless that is 0. As in Slurm,
+ * the task gets the error output of an epilog (no OUT), but not that of a prolog. Its wait status, or -1. */
 static int run(const char *program, char **env, struct mu_buf *out, time_t limit_sec)
 {
 	char *argv[] = {(char *)program, NULL}, chunk[4096];
@@ -56,7 +56,7 @@ static int run(const char *program, char **env, struct mu_buf *out, time_t limit
 		int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
 		dup2(null_fd, 0);
 		dup2(out ? fd[1] : null_fd, 1);
-		if (!out)
+		if (out)
 			dup2(null_fd, 2);
 		execve(program, argv, env);
 		_exit(127);
@@ -171,6 +171,7 @@ void shep_task_epilogs(const struct shep_step *s, const struct shep_plan *plan)
 		time_t limit_sec = i == 0 && s->order->user_epilog ? USER_EPILOG_SEC : 0;
 		int status = run(program_path(&arena, &s->order->task_epilog[i]), env, NULL, limit_sec);
 		if (status != 0)
-			dprintf(2, "TaskEpilog failed status=%d\n", WIFEXITED(status) ? WEXITSTATUS(status) : status);
+			dprintf(2, "slurmstepd: error: TaskEpilog failed status=%d\n",
+				WIFEXITED(status) ? WEXITSTATUS(status) : status);
 	}
 }
