@@ -8,6 +8,7 @@
 #include "cli/client/query_fields.h"
 #include "cli/format/column.h"
 #include "cli/format/node_tres.h"
+#include "proto/base/min_max.h"
 #include "proto/config/job_defaults.h"
 #include "proto/config/keys.h"
 #include "proto/config/node_figures.h"
@@ -93,6 +94,20 @@ void cli_job_derive_memory(Mu__JobRow *job, const struct mu_map *smallest)
 	const Mu__NodeRow *node = wants_whole_memory(job) ? mu_map_get_str(smallest, job->partition) : NULL;
 
 	job->whole_node_mib = node ? cli_node_memory(node) : 0;
+}
+
+bool cli_shows_node_memory(const struct cli *c)
+{
+	return mu_list_has(c->conf.select, "CR_Memory");
+}
+
+void cli_job_derive_node_memory(Mu__JobRow *job)
+{
+	if (!job->n_alloc || job->mem_node_mib || job->mem_cpu_mib || mu_job_mem_gpu_mib(job))
+		return;
+	job->mem_node_mib = job->alloc[0]->mem_mib;
+	for (size_t i = 1; i < job->n_alloc; i++)
+		job->mem_node_mib = MU_MIN(job->mem_node_mib, job->alloc[i]->mem_mib);
 }
 
 /* The node's shards or MPS units on one GPU, and how many of them ALLOC has. */
@@ -288,6 +303,8 @@ void cli_jobs_derive(struct cli *c, Mu__JobRow **jobs, size_t count, bool layout
 		find_smallest(c, &nodes, &smallest);
 	for (size_t i = 0; i < count; i++) {
 		cli_job_derive_memory(jobs[i], &smallest);
+		if (cli_shows_node_memory(c))
+			cli_job_derive_node_memory(jobs[i]);
 		cli_job_derive_gpu_defaults(jobs[i], &defaults);
 		show_default_gpu_memory(jobs[i]);
 		for (size_t k = 0; allocations && k < jobs[i]->n_alloc; k++) {

@@ -20,6 +20,11 @@ void cli_job_derive_next_run(Mu__JobRow *job, struct mu_arena *arena);
 void cli_smallest_nodes(struct cli *c, struct mu_map *ret);
 void cli_job_derive_memory(Mu__JobRow *job, const struct mu_map *smallest);
 
+/* Under select/linear with CR_Memory, a job that has started with all memory shows that of its smallest node. It reads the
+ * job's alloc. cli_jobs_derive does this too. */
+bool cli_shows_node_memory(const struct cli *c);
+void cli_job_derive_node_memory(Mu__JobRow *job);
+
 /* What DefCpuPerGPU and DefMemPerGPU, as they are now, give a job that holds GPUs or waits for them. cli_jobs_derive does this too. */
 struct cli_gpu_defaults {
 	const Mu__ConfigRow *active; /* NULL: unknown */

@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/client/conf.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
@@ -445,6 +446,8 @@ static void list_row(void *arg, struct mu_view row)
 	j = cli_job_named(&l->scratch, j, q->id, q->ids);
 	if (!j || !wanted(q, j))
 		return;
+	if (cli_shows_node_memory(q->cli))
+		cli_job_derive_node_memory(j);
 	cli_job_omit_released_nodes(j, &l->scratch);
 	if (q->smallest_nodes.count)
 		cli_job_derive_memory(j, &q->smallest_nodes);
@@ -530,6 +533,8 @@ static void choose_fields(const struct squeue *q, Mu__Query *ask, struct mu_aren
 	cli_job_fields_add(&limited, "spec.partition spec.licenses spec.reservation reservation", arena);
 	if (q->ids)
 		cli_job_fields_add(&limited, JOB_READS_RUN, arena);
+	if (cli_shows_node_memory(q->cli))
+		cli_job_fields_add(&limited, "alloc", arena);
 	if (q->by_run_time)
 		cli_job_fields_add(&limited, JOB_READS_ELAPSED, arena);
 	if (q->hide_stopped || q->hide_unstopped)
@@ -581,6 +586,8 @@ static int list_jobs(struct squeue *q, struct mu_err *err)
 	Mu__Query ask = q->query;
 	int rc;
 
+	if (cli_conf_load(q->cli, err))
+		return err->code;
 	ask.has_with_starts = ask.with_starts = shows_starts(q);
 	if (shows_forecast(q))
 		cli_ask_for_forecast(&ask, CLI_FORECAST_DAYS);

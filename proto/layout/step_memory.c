@@ -39,10 +39,13 @@ static struct mu_step_memory memory_of_job(const Mu__AttemptOrder *job)
 	return (struct mu_step_memory){.node_mib = job->mem_node_mib};
 }
 
-/* After --mem=0, SLURM_MEM_PER_NODE only reports what a node has given. */
+/* In a job with all memory, SLURM_MEM_PER_NODE only reports what a node has given. */
 static bool reports_whole_node(const Mu__AttemptOrder *job, uint64_t mib)
 {
-	if (!job->spec->has_mem_node_mib || job->spec->mem_node_mib)
+	bool asks_for_all = job->spec->has_mem_node_mib && !job->spec->mem_node_mib;
+	bool has_amount = job->mem_node_mib || job->mem_cpu_mib || job->spec->mem_gpu_mib;
+
+	if (!asks_for_all && has_amount)
 		return false;
 	for (size_t i = 0; i < job->n_alloc; i++)
 		if (job->alloc[i]->mem_mib == mib)

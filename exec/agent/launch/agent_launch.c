@@ -209,6 +209,7 @@ void agent_env_words(const struct agent *a, const struct agent_attempt *t, struc
 	    .vsize_percent = (uint32_t)mu_conf_VSizeFactor(a->live),
 	    .nvidia_variable = mu_conf_SlurmctldParameters_export_nvidia_visible_devices(a->live),
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
+	    .only_memory = mu_list_has(mu_conf_SelectTypeParameters(a->live), "CR_Memory"),
 	    .mpi_params = mu_conf_stored(a->live, MU_KEY_MpiParams),
 	    .propagate = mu_conf_stored(a->live, MU_KEY_PropagateResourceLimits),
 	    .propagate_except = mu_conf_stored(a->live, MU_KEY_PropagateResourceLimitsExcept)};

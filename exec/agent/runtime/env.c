@@ -216,6 +216,16 @@ static const char *hard_limit(struct env_list *l, uint64_t mib, uint32_t percent
 	return mu_arena_printf(l->arena, "H%llu", (unsigned long long)((mib << 20) * percent / 100));
 }
 
+/* A job with all memory is told the amount if it gave --mem=0. Under select/linear, every batch job is. */
+static bool reports_node_memory(const Mu__AttemptOrder *o, const struct exe_env_words *w)
+{
+	const Mu__JobSpec *spec = o->spec;
+
+	if (spec->has_mem_node_mib)
+		return !spec->mem_node_mib;
+	return w->only_memory && spec->batch && !o->mem_node_mib && !o->mem_cpu_mib && !spec->mem_gpu_mib;
+}
+
 static void put_table(struct env_list *l, const Mu__AttemptOrder *o, const struct exe_env_words *w,
 		      const Mu__StepOrder *step)
 {

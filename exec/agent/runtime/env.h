@@ -24,6 +24,7 @@ struct exe_env_words {
 	struct exe_inventory *inventory; /* NULL: nothing is known of the devices */
 	bool open_devices; /* jobs see every device of the node: theirs are named by the node's numbers */
 	bool pack;	   /* CR_Pack_Nodes */
+	bool only_memory;  /* CR_Memory: select/linear allocates whole nodes and counts their memory */
 	bool oom_kill_step; /* TaskPluginParam=OOMKillStep */
 	uint32_t vsize_percent; /* VSizeFactor */
 	bool nvidia_variable; /* NVIDIA_VISIBLE_DEVICES is set */
