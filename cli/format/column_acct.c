@@ -11,6 +11,7 @@
 #include "cli/format/column.h"
 #include "cli/format/imported.h"
 #include "cli/format/job_field.h"
+#include "cli/format/job_request.h"
 #include "cli/format/job_value.h"
 #include "cli/format/sluid.h"
 #include "cli/format/step_files.h"
@@ -193,9 +194,47 @@ GET(layout)
 			      ? word[c->step->spread]
 			      : "Unknown");
 }
-GET(req_freq)
+static struct cli_cpu_freq requested_freq(const struct cli_cell *c)
 {
-	text(out, is_step(c) ? (c->step->step < MU_STEP_BATCH ? "Unknown" : "0") : "Unknown");
+	return cli_cpu_freq_parse(is_step(c) ? cli_step_request(c->step)->cpu_freq : NULL);
+}
+
+/* PART is a word, a number of kilohertz or empty. */
+static void put_freq(const struct cli_cell *c, const char *part, struct mu_buf *out)
+{
+	unsigned long khz = strtoul(part, NULL, 10);
+	double value = (double)khz;
+	const char *unit = "KMGT";
+
+	if (!*part) {
+		text(out, is_step(c) && c->step->step >= MU_STEP_BATCH ? "0" : "Unknown");
+		return;
+	}
+	if (!khz) {
+		text(out, part);
+		return;
+	}
+	for (; value >= 1000 && unit[1]; unit++)
+		value /= 1000;
+	mu_buf_printf(out, "%.*f%c", value == (double)(unsigned long)value ? 0 : 2, value, *unit);
+}
+GET(req_freq_min)
+{
+	struct cli_cpu_freq freq = requested_freq(c);
+
+	put_freq(c, freq.min, out);
+}
+GET(req_freq_max)
+{
+	struct cli_cpu_freq freq = requested_freq(c);
+
+	put_freq(c, freq.max, out);
+}
+GET(req_freq_governor)
+{
+	struct cli_cpu_freq freq = requested_freq(c);
+
+	put_freq(c, freq.governor, out);
 }
 GET(failed_node)
 {

@@ -142,7 +142,7 @@ static bool takes_variable(const struct cli_args *args, const struct mu_option *
 	case OPT_tres_per_task:
 		return has_tasks_of_job && has_own_tres_variable(args);
 	default:
-		return option->from_job || cli_image_option(option);
+		return option->from_job || option->id == OPT_cpu_freq || cli_image_option(option);
 	}
 }
 

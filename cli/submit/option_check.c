@@ -3,6 +3,7 @@
 
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cli/args/identity.h"
@@ -33,11 +34,32 @@ void cli_export_submit_dir(void)
 		setenv("SLURM_SUBMIT_DIR", here, 1);
 }
 
+/* Only a person at a terminal is told: some tools read the job's ID from the output and the errors together. */
+static void warn_of_ignored_options(struct cli *c, const struct cli_args *args)
+{
+	/* A job's variables repeat its options, of which the submitter has been told. */
+	bool is_in_job = getenv("SLURM_JOB_ID") != NULL;
+	MU_CLEANUP(mu_buf_free) struct mu_buf names = {0};
+
+	if (cli_args_has(args, OPT_quiet) || cli_args_has(args, OPT_parsable) || !isatty(STDERR_FILENO))
+		return;
+	for (int id = 0; id < OPT_COUNT; id++) {
+		bool is_ignored = strncmp(mu_options[id].help, "ignored", strlen("ignored")) == 0;
+		bool is_given = is_in_job ? cli_args_written(args, id) : cli_args_has(args, id);
+
+		if (is_ignored && is_given)
+			mu_buf_printf(&names, "%s--%s", names.len ? ", " : "", mu_options[id].name);
+	}
+	if (names.len)
+		cli_warning(c, "ignoring %s; see muster-slurm(7)", (char *)names.data);
+}
+
 int cli_prepare_job_options(struct cli *c, struct cli_args *args, struct mu_err *err)
 {
 	if (check_options(c, args, err) ||
 	    cli_take_identity(cli_args_value(args, OPT_uid), cli_args_value(args, OPT_gid), err))
 		return err->code;
+	warn_of_ignored_options(c, args);
 	cli_export_options(c->command, args, cli_setenv, NULL);
 	return cli_spank_take_options(args, err);
 }
