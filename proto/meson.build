@@ -17,6 +17,7 @@ proto_lib = static_library('mu_proto', schema_src, files(
     'value/gpu_condition.c', 'value/inherit.c', 'value/json.c', 'value/multiprog.c', 'value/options.c', 'value/run_cause.c', 'value/states.c',
     'value/limit_fields.c', 'value/run_xids.c', 'value/service.c', 'value/reservation_assoc.c',
     'schema/assign.c',
+    'value/bare_gres.c',
     'value/spec_hints.c', 'value/tasks.c', 'value/tres.c', 'value/units.c', 'value/usage.c', 'value/why.c',
     'value/gpu_drain.c', 'value/handover.c',
     'value/quota_use.c', 'value/why_factor.c', 'value/why_order.c', 'value/why_idle.c', 'value/why_obstacle.c', 'value/why_phrases.c', 'value/why_quota.c',

@@ -108,7 +108,7 @@ static int by_name(const struct mu_option *of_plugins, unsigned command, const c
 		return 0;
 	}
 	if (matches == 0 && !fallback)
-		return mu_fail_cause(err, MU_ESYNTAX, MU_CAUSE_UNKNOWN_OPTION, "unrecognized option '--%.*s'", (int)len, name);
+		return mu_fail_cause(err, MU_ESYNTAX, MU_CAUSE_UNKNOWN_OPTION, "unrecognized option '--%s'", name);
 	if (matches > 1)
 		return mu_fail(err, MU_ESYNTAX, "option '--%.*s' is ambiguous; possibilities:%s", (int)len,
 			       name, (char *)list.data);
@@ -249,6 +249,18 @@ static const char *with_switch_wait(const char *name, const char *count, const c
 	return wait && *wait && *count && !strchr(count, '@') ? mu_arena_printf(arena, "%s@%s", count, wait) : count;
 }
 
+/* Variables whose names follow no pattern of the option table. They override those of the table. */
+static const struct {
+	unsigned command;
+	int option;
+	const char *name;
+} irregular_variables[] = {
+    {MU_SALLOC, OPT_cpu_freq, "SALLOC_CPU_FREQ_REQ"},
+    {MU_SBATCH, OPT_cpu_freq, "SBATCH_CPU_FREQ_REQ"},
+    {MU_SRUN, OPT_container, "SRUN_CONTAINER"},
+    {MU_SRUN, OPT_container_id, "SRUN_CONTAINER_ID"},
+};
+
 void cli_args_environment(struct cli_args *args, unsigned command, const char *(*get)(const char *name),
 			  struct mu_arena *arena)
 {
@@ -277,6 +289,12 @@ void cli_args_environment(struct cli_args *args, unsigned command, const char *(
 			}
 			break;
 		}
+	}
+	for (size_t i = 0; i < sizeof irregular_variables / sizeof *irregular_variables; i++) {
+		const char *value = irregular_variables[i].command == command ? get(irregular_variables[i].name) : NULL;
+
+		if (value && *value)
+			add(args, &mu_options[irregular_variables[i].option], value, CLI_ENVIRONMENT, arena);
 	}
 }
 

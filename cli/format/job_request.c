@@ -1,16 +1,22 @@
 /* cli/format/job_request.c: see job_request.h. */
 #include "cli/format/job_request.h"
+#include "proto/value/bare_gres.h"
 #include "proto/value/spec_hints.h"
 
 #include <inttypes.h>
 #include <string.h>
 #include <strings.h>
 
-static void put_gres(const Mu__GresAsk *gres, char separator, size_t from, struct mu_buf *out)
+static void put_gres_name(const Mu__GresAsk *gres, size_t from, struct mu_buf *out)
 {
 	mu_buf_printf(out, "%sgres/%s", out->len > from ? "," : "", gres->name ? gres->name : "");
 	if (gres->type && *gres->type)
 		mu_buf_printf(out, ":%s", gres->type);
+}
+
+static void put_gres(const Mu__GresAsk *gres, char separator, size_t from, struct mu_buf *out)
+{
+	put_gres_name(gres, from, out);
 	mu_buf_printf(out, "%c%" PRIu64, separator, gres->count);
 }
 
@@ -30,9 +36,16 @@ void cli_put_tres_per_node(const Mu__JobSpec *spec, struct mu_buf *out)
 	bool per_socket = mu_spec_hint(spec, "gpus-per-socket") != NULL;
 	size_t from = out->len;
 
-	for (size_t i = 0; i < spec->n_gres; i++)
-		if (!per_socket || !spec->gres[i]->name || strcmp(spec->gres[i]->name, "gpu") != 0)
-			put_gres(spec->gres[i], ':', from, out);
+	for (size_t i = 0; i < spec->n_gres; i++) {
+		const Mu__GresAsk *gres = spec->gres[i];
+
+		if (per_socket && gres->name && strcmp(gres->name, "gpu") == 0)
+			continue;
+		if (mu_gres_is_bare(spec, gres))
+			put_gres_name(gres, from, out);
+		else
+			put_gres(gres, ':', from, out);
+	}
 }
 
 static void put_hint(const Mu__JobSpec *spec, const char *name, const char *prefix, struct mu_buf *out)

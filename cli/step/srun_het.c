@@ -234,7 +234,7 @@ static int join(struct het *h, uint32_t step, struct mu_err *err)
 		mu_buf_printf(&tasks, "%s%s", k ? "," : "", g->whole->tasks_per_node);
 		whole->nodes += g->whole->nodes;
 		whole->ntasks += g->whole->ntasks;
-		s->part[k].last_task = whole->ntasks - 1;
+		s->part[k].last_task = g->whole->ntasks - 1;
 		add_lists(all, g);
 	}
 	if (whole->ntasks > ALL_TASKS_MAX)

@@ -1,6 +1,8 @@
 /* cli/submit/het.c: see het.h. */
 #include "cli/submit/het.h"
 
+#include "cli/client/caller.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -104,12 +106,15 @@ void cli_parts_inherit(struct cli *c, struct cli_part *parts, size_t count)
 
 int cli_parts_specs(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err)
 {
+	/* The variables of a server are not those of its caller. */
+	bool follows_host_file = count == 1 && (c->command & MU_SUBMITTERS) && !cli_caller();
+
 	cli_parts_inherit(c, parts, count);
 	for (size_t i = 0; i < count; i++) {
 		int rc = cli_spec_make(&parts[i].args, &c->arena, &parts[i].spec, err);
 
 		if (!rc)
-			rc = cli_spec_hosts(&parts[i].args, false, &c->arena, &parts[i].spec, err);
+			rc = cli_spec_hosts(&parts[i].args, follows_host_file, &c->arena, &parts[i].spec, err);
 		if (!rc)
 			rc = cli_spec_job(c, &parts[i].args, &parts[i].spec, err);
 		if (rc && count > 1)

@@ -27,6 +27,7 @@
 #include "proto/value/hostlist.h"
 #include "proto/layout/layout.h"
 #include "proto/value/spec_hints.h"
+#include "proto/value/bare_gres.h"
 
 enum {
 	NICE_MOST = 2147483645,
@@ -206,6 +207,7 @@ static int set_gres(const char *what, const char *value, struct mu_arena *arena,
 	use_last_counts(with_colons(value, arena), arena, gres, n_gres);
 	spec->gres = gres;
 	spec->n_gres = n_gres;
+	mu_bare_gres_note(spec, value, arena);
 	return 0;
 }
 
@@ -768,8 +770,10 @@ int cli_spec_hosts(const struct cli_args *args, bool alone, struct mu_arena *are
 		spec->has_ntasks = 1;
 		spec->ntasks = (uint32_t)count;
 	}
-	if (count > spec->ntasks)
-		count = spec->ntasks;
+	if (count < spec->ntasks)
+		return mu_fail(err, MU_EINVAL, "Too few NodeNames in Slurm Hostfile: %s has %zu for %u tasks", path,
+			       count, spec->ntasks);
+	count = spec->ntasks;
 	/* The repeats tell the scheduler how many tasks each node has. */
 	mu_hostlist_fold((const char *const *)names, count, &folded);
 	if (!cli_spec_by_file(args, false)) {
@@ -781,6 +785,8 @@ int cli_spec_hosts(const struct cli_args *args, bool alone, struct mu_arena *are
 		if (i == 0 || strcmp(names[nodes - 1], names[i]) != 0)
 			names[nodes++] = names[i];
 	}
+	if (count > (uint64_t)nodes * spec->ntasks_per_node) /* The file overrides a lower --ntasks-per-node. */
+		cli_spec_drop_ntasks_per_node(NULL, spec);
 	if (folded.len > TEXT_MAX_BYTES) { /* Without the repeats, the tasks are divided as usual. */
 		folded.len = 0;
 		mu_hostlist_fold((const char *const *)names, nodes, &folded);

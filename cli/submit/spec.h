@@ -10,8 +10,8 @@
  * together. 0, or a code with one sentence that names option and value. */
 int cli_spec_make(const struct cli_args *args, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err);
 
-/* SLURM_HOSTFILE, where tasks go to the hosts that it names: with --distribution=arbitrary, and ALONE (srun)
- * whatever that says unless nodes are named. NULL: it is not asked for. */
+/* SLURM_HOSTFILE, where tasks go to the hosts that it names: with --distribution=arbitrary, and ALONE (a job
+ * command) whatever that says unless nodes are named. NULL: it is not asked for. */
 const char *cli_spec_by_file(const struct cli_args *args, bool alone);
 /* What that file says of a job to be submitted: a task for each host, on exactly those nodes, as far as the
  * options do not say otherwise. Fewer tasks need only the first hosts. */

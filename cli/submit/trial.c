@@ -1,6 +1,7 @@
 /* cli/submit/trial.c: see trial.h. */
 #include "cli/submit/trial.h"
 
+#include "cli/client/caller.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/door.h"
@@ -20,7 +21,7 @@ static int make_spec(struct cli *c, const struct cli_args *args, Mu__JobSpec *sp
 
 	mu__job_spec__init(spec);
 	if (cli_spec_make(args, &c->arena, spec, &err) ||
-	    cli_spec_hosts(args, c->command == MU_SRUN, &c->arena, spec, &err))
+	    cli_spec_hosts(args, !cli_caller(), &c->arena, spec, &err))
 		return MU_EINVAL;
 	return cli_spec_job(c, args, spec, &err);
 }

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "proto/value/bare_gres.h"
 #include "proto/value/loose_list.h"
 #include "proto/value/spec_hints.h"
 #include "proto/value/units.h"
@@ -76,6 +77,20 @@ static struct gres_list without_gpus(struct gres_list list, struct mu_arena *are
 	return rest;
 }
 
+static const char *per_node_text(const Mu__JobSpec *spec, struct gres_list list, struct mu_arena *arena)
+{
+	char *text = NULL;
+
+	for (size_t i = 0; i < list.count; i++) {
+		const char *item = list_text((struct gres_list){&list.item[i], 1}, arena);
+
+		text = text ? mu_arena_printf(arena, "%s,%s", text, item) : mu_arena_strdup(arena, item);
+		if (mu_gres_is_bare(spec, list.item[i]))
+			*strrchr(text, ':') = '\0';
+	}
+	return text;
+}
+
 static const char *per_gpu_text(uint64_t amount, struct mu_arena *arena)
 {
 	return amount ? mu_arena_printf(arena, "gres/gpu:%" PRIu64, amount) : NULL;
@@ -89,7 +104,7 @@ const char *gres_field_get(const Mu__JobSpec *spec, enum gres_field field, struc
 
 	switch (field) {
 	case GRES_PER_NODE:
-		return list_text(per_socket ? without_gpus(per_node, arena) : per_node, arena);
+		return per_node_text(spec, per_socket ? without_gpus(per_node, arena) : per_node, arena);
 	case GRES_PER_JOB:
 		return per_job_text(spec, arena);
 	case GRES_PER_TASK:
@@ -170,6 +185,7 @@ int gres_field_set(Mu__JobSpec *spec, enum gres_field field, const char *text, s
 	switch (field) {
 	case GRES_PER_NODE:
 		set_per_node(spec, list);
+		mu_bare_gres_note(spec, NULL, arena);
 		if (gpus)
 			mu_spec_hint_set(spec, hints[GRES_PER_SOCKET], NULL, arena);
 		else if (!parse_list(gres_field_get(spec, GRES_PER_SOCKET, arena), arena, &per_socket) &&
