@@ -4,6 +4,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/client/query.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
 #include "cli/format/model.h"
@@ -290,6 +291,17 @@ static int print_model(struct cli *c, const char *name, const struct cli_format 
 	return cli_model_list_end(c, 0);
 }
 
+/* Slurm prints its sentence in place of an empty table only if no job at all has a priority. */
+static bool has_any_row(struct cli *c)
+{
+	Mu__Query all = cli_query_for(MU__WHAT__WHAT_PRIORITY);
+	void **rows = NULL;
+	size_t count = 0;
+
+	return cli_query_all(c, &all, &mu__priority_row__descriptor, &rows, &count, &(struct mu_err){0}) ||
+	       drop_held(rows, count);
+}
+
 int cli_sprio(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
@@ -345,7 +357,7 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 	}
 	if (cli_model_wanted(&args))
 		return print_model(c, weights ? "weights" : "jobs", &format, rows, n);
-	if (!n && (ask.n_job || ask.n_uid)) {
+	if (!n && (ask.n_job || ask.n_uid) && !has_any_row(c)) {
 		puts("Unable to find jobs matching user/id(s) specified");
 		return 0;
 	}

@@ -96,7 +96,7 @@ def test_accounts_limits(t):
     rows = [line.split("|") for line in c.run("sshare", "-a", "-P", "-n", "-o", "Account,User,RawUsage,EffectvUsage").ok().out.splitlines()]
     usage = {(r[0].strip(), r[1]): int(r[2]) for r in rows}
     check(abs(usage["root", ""] - usage["bio", ""]) <= 1 and abs(usage["bio", ""] - usage["lab", NAME]) <= 2, "usage does not add up: %s", usage)
-    equal(c.run("sprio", "-h", "-j", "9999").ok().out, "Unable to find jobs matching user/id(s) specified\n", "sprio of an unknown job")
+    equal(c.run("sprio", "-h", "-j", "9999").ok().out, "", "sprio of an unknown job")
     check("Job(s) active, cancel job(s) before remove" in c.run("sacctmgr", "-i", "delete", "account", "bio").err, "an account with jobs goes")
     dump = os.path.join(c.home, "dump.cfg")
     c.run("sacctmgr", "dump", "file=" + dump).ok()
