@@ -230,7 +230,7 @@ def check_changes(site):
         site.change(role, "DELETE", SLURM + "job/{job_id}", job_id=own).ok()
         first, second = (site.clients["owner"].post(SLURM + "job/submit", body).ok()["job_id"] for _ in range(2))
         reply = site.change(role, "POST", SLURM + "job/{job_id}", {"comment": role}, job_id=first)
-        expect(reply, role in OWNER, show(first, "%k") == role)
+        expect(reply, role in LEADS, show(first, "%k") == role)
         reply = site.change(role, "DELETE", SLURM + "job/{job_id}", job_id=first)
         expect(reply, role in LEADS, show(first, "%T") == "CANCELLED")
         failures = site.change(role, "DELETE", SLURM + "jobs", {"jobs": [str(second)]}).ok()["status"]
