@@ -9,7 +9,8 @@ from harness import TOP, USER, check, equal, local, test, wait_until
 RESTARTED = "starting again to apply the new"
 # Values that the table of keys does not suggest.
 VALUES = {"AccountingStorageTRES": "gres/gpu", "AcctGatherEnergyType": "acct_gather_energy/gpu", "AuthAltTypes": "auth/jwt",
-          "AuthInfo": "ttl=99", "CliFilterPlugins": "user_defaults", "DebugFlags": "Backfill", "GresTypes": "gpu,nic", "JobAcctGatherFrequency": "17",
+          "AuthInfo": "ttl=99", "CliFilterPlugins": "user_defaults",
+          "DebugFlags": "Backfill", "GresTypes": "gpu,nic", "JobAcctGatherFrequency": "17",
           "JobDefaults": "DefCpuPerGPU=2", "JobSubmitPlugins": "require_timelimit", "Licenses": "tool:2",
           "MusterClusters": "other=127.0.0.1:1", "MusterFollow": "127.0.0.1:1", "MusterFollower": "127.0.0.1:1",
           "MusterMetrics": "127.0.0.1:1", "MusterWebURL": "http://localhost", "PriorityWeightTRES": "CPU=5",
