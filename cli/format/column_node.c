@@ -1,5 +1,6 @@
 /* cli/format/column_node.c: the columns of sinfo. A cell is a group of nodes of one partition. Where nodes of a
  * group differ in a number and -e was not asked, the least is shown with a "+". */
+#include <ctype.h>
 #include <inttypes.h>
 #include <string.h>
 #include <strings.h>
@@ -331,7 +332,8 @@ GET(alloc_nodes)
 }
 GET(preempt)
 {
-	mu_buf_str(out, part_of(c)->preempt_mode ? part_of(c)->preempt_mode : "OFF");
+	for (const char *mode = part_of(c)->preempt_mode ? part_of(c)->preempt_mode : "OFF"; *mode; mode++)
+		mu_buf_printf(out, "%c", toupper((unsigned char)*mode));
 }
 GET(job_factor)
 {

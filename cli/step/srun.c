@@ -154,9 +154,15 @@ static void drop_job_variables(struct cli_args *args, struct mu_arena *arena)
 	args->given = mu_arena_dup(arena, all.given, all.count * sizeof *all.given);
 	args->cap = all.count;
 	args->count = 0;
-	for (size_t i = 0; i < all.count; i++)
-		if (all.given[i].level == CLI_LINE || takes_variable(&all, all.given[i].option))
-			args->given[args->count++] = all.given[i];
+	for (size_t i = 0; i < all.count; i++) {
+		const struct cli_given *given = &all.given[i];
+		/* As in Slurm, -c overrides the job's --cpus-per-gpu, also if a filter has set that again. */
+		bool yields_to_cpus = given->option->id == OPT_cpus_per_gpu && getenv("SLURM_CPUS_PER_GPU") &&
+				      cli_args_on_line(&all, OPT_cpus_per_task);
+
+		if (!yields_to_cpus && (given->level == CLI_LINE || takes_variable(&all, given->option)))
+			args->given[args->count++] = *given;
+	}
 }
 
 static const char *base_name(const char *path)

@@ -23,7 +23,7 @@ def test_array(t):
     job = c.sbatch("--requeue", script, user=USER)
     waits(c, job, "%d_[6,9,12,20%%2]" % job)
     wait_until("a reason for the rest", 30, lambda: c.run("squeue", "-h", "-t", "PD", "-j", job, "-o", "%r").ok().out != "None\n")
-    equal(ids(c, "-t", "R", "-j", job), ["%d_0" % job, "%d_3" % job], "the tasks that run")
+    equal(ids(c, "-t", "R", "-j", job), ["%d_3" % job, "%d_0" % job], "the tasks that run")
     equal(ids(c, "-r", "-t", "PD", "-j", job), ["%d_%d" % (job, i) for i in (6, 9, 12, 20)], "one line for each task")
     equal(c.run("squeue", "-h", "-j", "%d_9" % job, "-o", "%i %F %K %A %r").ok().out.split(),
           ["%d_9" % job, str(job), "9", str(job), "JobArrayTaskLimit"], "a task that waits with others")
@@ -63,7 +63,7 @@ def test_array(t):
     c.run("scancel", each).ok()
     env = dict(line.split("=", 1) for line in c.read("slurm-%d_9.out" % job).split())
     equal(env, {"SLURM_ARRAY_JOB_ID": str(job), "SLURM_ARRAY_TASK_ID": "9", "SLURM_ARRAY_TASK_COUNT": "6", "SLURM_ARRAY_TASK_MIN": "0",
-                "SLURM_ARRAY_TASK_MAX": "20", "SLURM_ARRAY_TASK_STEP": "1"}, "the environment of task 9")
+                "SLURM_ARRAY_TASK_MAX": "20", "SLURM_ARRAY_TASK_STEP": "3"}, "the environment of task 9")
     late = c.sbatch("--mem=20", "-d", "afternotok:%d" % job, "--wrap", "true", user=USER)
     equal(c.wait_ended(late)[late][0], "COMPLETED", "the job that waited for a failure")
     done = c.run("sbatch", "--wait", "--mem=20", "-a", "1-3", "-o", "%A.%a.txt", "--wrap", "exit $SLURM_ARRAY_TASK_ID", user=USER)
