@@ -164,6 +164,32 @@ static int print_json(struct cli *c, const struct budgets *list)
 	return cli_model_end(&m);
 }
 
+/* A user can have associations although this host does not know the name. */
+static bool is_known(struct cli *c, const char *user, Mu__ShareRow **rows, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (mu_same_text(rows[i]->user, user))
+			return true;
+	return cli_login_name(&c->arena, user) != NULL;
+}
+
+/* NAMES is the value of --user. Reports the first name that is unknown. */
+static bool are_known(struct cli *c, const char *names, Mu__ShareRow **rows, size_t count)
+{
+	size_t user_count = 0;
+	char **user = cli_split(&c->arena, names, &user_count);
+
+	for (size_t i = 0; i < user_count; i++) {
+		if (is_known(c, user[i], rows, count))
+			continue;
+		cli_error(c,
+			  "unknown user \"%s\"; give a login name, or one that \"sacctmgr show user\" lists",
+			  user[i]);
+		return false;
+	}
+	return true;
+}
+
 int muster_budget(struct cli *c, size_t count, char **words)
 {
 	const char *user = NULL, *at = NULL, *json = NULL;
@@ -179,8 +205,10 @@ int muster_budget(struct cli *c, size_t count, char **words)
 	if (left || muster_check_json(c, json))
 		return 1;
 	c->exact_text = json != NULL;
-	user = user ? cli_with_login_names(&c->arena, user) : cli_user_name(&c->arena, cli_uid());
-	query.user = cli_split(&c->arena, user, &query.n_user);
+	const char *names =
+	    user ? cli_with_login_names(&c->arena, user) : cli_user_name(&c->arena, cli_uid());
+
+	query.user = cli_split(&c->arena, names, &query.n_user);
 	/* Only the accounts above the user come with it. */
 	query.has_what = query.has_slim = query.slim = query.has_with_budgets = query.with_budgets = true;
 	query.what = MU__WHAT__WHAT_SHARES;
@@ -194,6 +222,8 @@ int muster_budget(struct cli *c, size_t count, char **words)
 			  "the controller is too old to list budgets; upgrade it to release 0.8.0 or later");
 		return 1;
 	}
+	if (user && !are_known(c, user, rows, count))
+		return 1;
 	struct budgets list = list_budgets(rows, count, &c->arena);
 
 	if (json)

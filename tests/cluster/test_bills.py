@@ -171,6 +171,12 @@ def test_budgets_of_qos(t):
     c.run("scontrol", "update", "PartitionName=debug", "QOS=shared").ok()
     equal(sorted(budgets(c)), [("QOS shared", "wall", 120, []), small, ("lab", "cpu", 6000, ["small"]), memory],
           "the budgets with a second QOS, and that of a partition")
+    manage(c, "add user only-in-accounting account=lab")
+    check("6000" in c.run("muster", "budget", "--json", "--user", "only-in-accounting").ok().out, "no budget without a login")
+    check("No budget" in c.run("muster", "budget", "--user", "daemon").ok().out, "a user without an association has a budget")
+    for words in (["--user", "nosuch"], ["--json", "--user", USER + ",nosuch"]):
+        c.run("muster", "budget", *words).refused('unknown user "nosuch"')
+    c.run("muster", "budget", "--account", "nosuch").refused("--account")
     running = submit(c, "spends", "sleep 600", "--qos=small")
 
     def left():
