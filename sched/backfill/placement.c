@@ -277,6 +277,26 @@ static uint32_t select_for_task(struct search *s, const struct sch_search *among
 	return 0;
 }
 
+/* The timeline knows only how many CPUs are free. For a job with enforce-binding, searches again without the nodes
+ * that have none near its devices. */
+static uint32_t select_near_devices(struct search *s, struct sch_search among)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_cycle *c = s->c;
+
+	for (uint32_t rank = mu_bits_next(among.nodes, 0); rank != UINT32_MAX;
+	     rank = mu_bits_next(among.nodes, rank + 1), c->steps++) {
+		struct sch_node *n = c->st->by_rank[rank];
+
+		if (sch__fit(&s->need, n, sch__overlay_see(&c->overlay, n)).tasks)
+			mu_bits_set(&nodes, rank);
+	}
+	among.nodes = &nodes;
+	uint32_t count = select_for_task(s, &among);
+
+	return sch__cpus_are_near(c, &s->need, count) ? count : 0;
+}
+
 static uint32_t select_beside_plans(struct search *s, const struct mu_bits *nodes)
 {
 	struct sch_search among = {
@@ -292,7 +312,9 @@ static uint32_t select_beside_plans(struct search *s, const struct mu_bits *node
 		if (count && !picks_match_request(s, count))
 			return 0;
 	}
-	return s->need.near && !sch__cpus_are_near(s->c, &s->need, count) ? 0 : count;
+	if (!s->need.near || sch__cpus_are_near(s->c, &s->need, count))
+		return count;
+	return s->scope->planned_nodes ? 0 : select_near_devices(s, among);
 }
 
 /* Whether the job looks where every job does, so that what is known of the available nodes holds for it. */

@@ -172,6 +172,9 @@ static struct sch_pick bound_tasks_by_gpus(const struct sch_division *c, struct 
 static struct sch_pick bound_tasks_by_affinity(const struct sch_division *c, struct sch_pick p)
 {
 	struct sch_need near = *c->need;
+	struct sch_shape shape = *near.shape;
+	shape.anywhere = !near.near; /* Without enforce-binding, it can use GPUs whose cores are busy. */
+	near.shape = &shape;
 	near.near = true;
 	p.tasks = least(p.tasks, sch__fit_in(&near, c->o, p.node).tasks);
 	return p;

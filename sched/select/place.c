@@ -268,16 +268,21 @@ static uint64_t mem_tasks(const struct sch_need *need, const struct sch_node *n,
 	return bound && tasks / need->tasks_per_core >= cores ? cores * need->tasks_per_core : tasks;
 }
 
+/* The memory of R that the job may have. */
+static uint64_t mem_left(const struct sch_need *need, const struct sch_node *n, const struct sch_room *r)
+{
+	uint64_t left = mem_end(n) - MU_MIN(need->memory ? r->mem_mib : 0, mem_end(n));
+	return need->max_mem_node ? MU_MIN(left, need->max_mem_node) : left;
+}
+
 /* Lowers what *RET could have to what memory allows. */
 static void mem_fits(const struct sch_need *need, const struct sch_node *n, const struct sch_room *r,
 		     struct sch_pick *ret)
 {
-	uint64_t end = mem_end(n), used = need->memory ? r->mem_mib : 0, left = end > used ? end - used : 0;
+	uint64_t end = mem_end(n), used = need->memory ? r->mem_mib : 0, left = mem_left(need, n, r);
 	uint64_t tasks = UINT64_MAX, gpus = UINT64_MAX, mib = need->mem_mib;
 	if (need->mem_kind == SCH_MEM_NONE || n->row->real_memory_mib == 0)
 		return;
-	if (need->max_mem_node && left > need->max_mem_node)
-		left = need->max_mem_node;
 	if (used > end) {
 		tasks = 0;
 	} else if (need->mem_kind == SCH_MEM_NODE) {
@@ -314,6 +319,19 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 
 /* ---- which CPUs, which devices ---- */
 
+/* With enforce-binding, a device is of use only while a CPU near it is free. */
+static bool needs_cpus_at_devices(const struct sch_need *need)
+{
+	return need->near && !need->shape->anywhere && !need->takes_all &&
+	       sch__need_since(need, SCH_LEVEL_NEAR_SOCKETS);
+}
+
+/* Where whole sockets are allocated, such a job holds that of each of its devices. */
+static bool holds_device_sockets(const struct sch_need *need)
+{
+	return need->by_socket && needs_cpus_at_devices(need);
+}
+
 /* How many steps of CPUs: see sch__step_of. */
 static uint64_t units_of(const struct sch_need *need, const struct sch_pick *pick)
 {
@@ -332,7 +350,11 @@ static uint64_t units_of(const struct sch_need *need, const struct sch_pick *pic
 		units = (tasks + need->tasks_per_core - 1) / need->tasks_per_core;
 	if (spreads_tasks(need, pick->node) && units * s->tasks_per_socket < tasks)
 		units = (tasks + s->tasks_per_socket - 1) / s->tasks_per_socket;
-	return (units * tpc + step - 1) / step;
+	units = (units * tpc + step - 1) / step;
+	if (!holds_device_sockets(need))
+		return units;
+	uint64_t gpu_sockets = sch__sockets_for_gpus(pick->node, gpus_on(need, pick));
+	return MU_MAX(units, gpu_sockets);
 }
 
 /* CPUs near any free unit of the entry; none: the entry has no place. */
@@ -437,6 +459,35 @@ static uint64_t cut_loaded(const struct sch_need *need, const struct sch_pick *p
 	return units;
 }
 
+/* Adds to TAKEN a free socket for each device in ROW that has none near it yet. Returns how many. */
+static uint64_t take_device_sockets(const struct sch_need *need, const struct sch_node *n,
+				    const struct sch_room *r, const Mu__AllocNode *row, struct mu_bits *taken)
+{
+	struct cpu_search c = {.need = need,
+			       .node = n,
+			       .room = r,
+			       .step = sch__step_of(need, n),
+			       .load = UINT32_MAX,
+			       .taken = taken};
+	uint64_t count = 0;
+	for (size_t i = 0; i < row->n_gres; i++) {
+		const Mu__GresGot *got = row->gres[i];
+		uint32_t entry = sch__gres_entry(n, got);
+		if (entry == UINT32_MAX || got->n_share)
+			continue;
+		const Mu__GresHave *have = n->row->gres[entry];
+		for (size_t k = 0; k < got->n_index; k++) {
+			MU_CLEANUP(mu_bits_free) struct mu_bits near = {0};
+			sch__near_cpus(n, sch__unit_cores(have, got->index[k] - have->first_index), &near);
+			c.among = &near;
+			if (!mu_bits_intersects(&near, taken))
+				count += find_steps(&c, 0, n->row->cpus, 1, true);
+		}
+	}
+	return count;
+}
+
+/* RET may have some of them already. */
 static void cut_cpus(const struct sch_need *need, const struct sch_pick *pick, const struct sch_room *r,
 		     const struct mu_bits *near, struct mu_bits *ret)
 {
@@ -445,6 +496,7 @@ static void cut_cpus(const struct sch_need *need, const struct sch_pick *pick, c
 	uint64_t units = units_of(need, pick), each = usable_cpus(need, pick->node, sch__step_of(need, pick->node));
 	if (pick->optional_cpus && units * each < pick->optional_cpus)
 		units = (pick->optional_cpus + each - 1) / each;
+	units -= MU_MIN(units, mu_bits_count(ret) / sch__step_of(need, pick->node));
 	for (uint32_t load = 0; load <= (s ? s->levels : 0) && units; load++)
 		units = cut_loaded(need, pick, r, near, load, units, ret);
 }
@@ -658,6 +710,60 @@ static void keep_near(const struct sch_need *need, const struct sch_room *r, str
 		p->tasks = 0; /* Not settled: nothing is promised. */
 }
 
+/* Whether R has the CPUs and the memory that come with the sockets of P's devices. */
+static bool affords_device_sockets(const struct sch_need *need, const struct sch_room *r,
+				   const struct sch_pick *p)
+{
+	const struct sch_node *n = p->node;
+	uint64_t sockets = sch__sockets_for_gpus(n, gpus_on(need, p));
+	if (mu_bits_count(&r->cpu) == r->cpus) {
+		MU_CLEANUP(mu_arena_free) struct mu_arena own = {0};
+		MU_CLEANUP(mu_bits_free) struct mu_bits taken = {0};
+		Mu__AllocNode row = MU__ALLOC_NODE__INIT;
+		cut_gres(need, p, r, &row, &own);
+		uint64_t actual = take_device_sockets(need, n, r, &row, &taken);
+		sockets = MU_MAX(sockets, actual);
+	}
+	uint32_t cpus = (uint32_t)sockets * sch__step_of(need, n);
+	bool counts_memory = need->mem_kind == SCH_MEM_CPU && n->row->real_memory_mib;
+	if (counts_memory && sch__use_mem(need, p, cpus) > mem_left(need, n, r))
+		return false;
+	return cpus / n->tpc * cpus_per_core(need, n) <= cpus_free(need, n, r);
+}
+
+/* No more GPUs than those whose sockets the job can have. */
+static void keep_device_sockets(const struct sch_need *need, const struct sch_room *r, struct sch_pick *p)
+{
+	while (p->tasks && !affords_device_sockets(need, r, p)) {
+		if (p->gpus > 1 && !need->shape->gpu_type_count)
+			p->gpus--;
+		else if (need->task_gpus && !need->node_gpus)
+			p->tasks--;
+		else
+			p->tasks = 0;
+	}
+}
+
+/* R without the devices that have no free CPU near them. The result may be a copy in *OWN, which the caller
+ * zeroes, and frees with sch__room_free. Where only numbers are known, as on the line, all devices stay. */
+static const struct sch_room *hide_far_devices(const struct sch_need *need, const struct sch_node *n,
+					       const struct sch_room *r, struct sch_room *own)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits free_cpus = {0};
+	if (!needs_cpus_at_devices(need) || sch__needs_shares(need, n) || mu_bits_count(&r->cpu) != r->cpus)
+		return r;
+	struct cpu_search c = {.need = need,
+			       .node = n,
+			       .room = r,
+			       .step = sch__step_of(need, n),
+			       .load = UINT32_MAX,
+			       .taken = &free_cpus};
+	find_steps(&c, 0, n->row->cpus, UINT64_MAX, true);
+	sch__room_copy(own, r, n);
+	sch__take_far_devices(n, &free_cpus, own);
+	return own;
+}
+
 uint64_t sch__use_mem(const struct sch_need *need, const struct sch_pick *pick, uint32_t cpus)
 {
 	if (need->mem_kind == SCH_MEM_NODE)
@@ -728,12 +834,16 @@ static Mu__AllocNode *cut(const struct sch_need *need, const struct sch_pick *pi
 {
 	Mu__AllocNode *row = mu_arena_alloc(arena, sizeof(*row));
 	struct mu_bits cpu = {0}, near = {0};
+	struct sch_room own = {0};
 	mu__alloc_node__init(row);
 	row->node = pick->node->row->name;
-	cut_gres(need, pick, r, row, arena);
+	cut_gres(need, pick, hide_far_devices(need, pick->node, r, &own), row, arena);
+	sch__room_free(&own, pick->node);
 	near_cpus(pick->node, row, &near);
 	if (mu_bits_next(&near, 0) == UINT32_MAX)
 		choose_sockets(need, pick, r, NULL, &near);
+	if (holds_device_sockets(need))
+		take_device_sockets(need, pick->node, r, row, &cpu);
 	cut_cpus(need, pick, r, &near, &cpu);
 	row->cpu_list = sch__index_list(&cpu, arena);
 	SCH_SET(row, cpus, mu_bits_count(&cpu));
@@ -911,6 +1021,8 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 		mem_fits(need, n, r, &p);
 	if (need->near && p.gpus > s->job_gpus) /* CPUs near the others are of no use. */
 		p.gpus = s->job_gpus;
+	if (holds_device_sockets(need))
+		keep_device_sockets(need, r, &p);
 	if (need->near && p.tasks)
 		keep_near(need, r, &p);
 	if (need->tasks_per_gpu)
@@ -920,14 +1032,24 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 	return p;
 }
 
+static struct sch_pick fit_usable(const struct sch_need *need, struct sch_node *n, const struct sch_room *r)
+{
+	if (!need->near)
+		return fit(need, n, r);
+	struct sch_room own = {0};
+	struct sch_pick p = fit(need, n, hide_far_devices(need, n, r, &own));
+	sch__room_free(&own, n);
+	return p;
+}
+
 struct sch_pick sch__fit(const struct sch_need *need, struct sch_node *n, const struct sch_room *r)
 {
 	struct sch_room seen;
 	struct sch_gpu_view view;
 	r = sch__gpu_view(need, n, r, &view);
 	if (!sch__share_see(need, n, r, &seen))
-		return fit(need, n, r);
-	struct sch_pick p = fit(need, n, &seen);
+		return fit_usable(need, n, r);
+	struct sch_pick p = fit_usable(need, n, &seen);
 	sch__share_unsee(&seen);
 	return p;
 }

@@ -1,6 +1,7 @@
 /* sched/select/sockets.c: see sockets.h. */
 #include "sched/select/sockets.h"
 
+#include "proto/base/min_max.h"
 #include "sched/needs/gpus.h"
 
 bool sch__has_sockets(const struct sch_node *n)
@@ -107,6 +108,53 @@ void sch__sockets_gpus(const struct sch_sockets *s, const struct sch_node *n, co
 				continue;
 			wanted[socket]--;
 			mu_bits_set(ret, have->first_index + unit);
+		}
+	}
+}
+
+uint32_t sch__sockets_for_gpus(const struct sch_node *n, uint64_t count)
+{
+	uint32_t on_socket[SCH_SOCKETS_MAX] = {0}, used = 0;
+	if (!count || !sch__has_sockets(n))
+		return 0;
+	for (size_t g = 0; g < n->row->n_gres; g++) {
+		const Mu__GresHave *have = n->row->gres[g];
+		for (uint32_t unit = 0; sch__same(have->name, "gpu") && unit < have->count; unit++) {
+			uint32_t socket = socket_of(n, have, unit, n->row->cpus / n->row->sockets);
+			if (socket == UINT32_MAX || have->count > SCH_CPUS_PER_NODE)
+				return 0;
+			on_socket[socket]++;
+		}
+	}
+	for (; count; used++) {
+		uint32_t fullest = 0;
+		for (uint32_t socket = 1; socket < n->row->sockets; socket++)
+			if (on_socket[socket] > on_socket[fullest])
+				fullest = socket;
+		if (!on_socket[fullest])
+			break;
+		count -= MU_MIN(count, on_socket[fullest]);
+		on_socket[fullest] = 0;
+	}
+	return used;
+}
+
+void sch__take_far_devices(const struct sch_node *n, const struct mu_bits *cpus, struct sch_room *r)
+{
+	for (size_t g = 0; g < n->row->n_gres; g++) {
+		const Mu__GresHave *have = n->row->gres[g];
+		struct sch_gres_room *entry = &r->gres[g];
+		if (have->count > SCH_CPUS_PER_NODE || mu_bits_count(&entry->used) != entry->count)
+			continue;
+		for (uint32_t unit = 0; unit < have->count; unit++) {
+			MU_CLEANUP(mu_bits_free) struct mu_bits near = {0};
+			sch__near_cpus(n, sch__unit_cores(have, unit), &near);
+			bool is_far =
+			    mu_bits_next(&near, 0) != UINT32_MAX && !mu_bits_intersects(&near, cpus);
+			if (!is_far || mu_bits_test(&entry->used, unit))
+				continue;
+			mu_bits_set(&entry->used, unit);
+			entry->count++;
 		}
 	}
 }

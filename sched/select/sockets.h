@@ -1,4 +1,5 @@
-/* sched/select/sockets.h: the sockets of one node, for --ntasks-per-socket and --gpus-per-socket. Pure. */
+/* sched/select/sockets.h: the sockets of one node, for --ntasks-per-socket, --gpus-per-socket and enforce-binding.
+ * Pure. */
 #ifndef SCHED_SELECT_SOCKETS_H
 #define SCHED_SELECT_SOCKETS_H
 
@@ -29,5 +30,11 @@ uint32_t sch__sockets_cpus(const struct sch_sockets *s, uint32_t least, uint32_t
 /* Sets in RET the node's indexes of GPUS free GPUs on each of the first COUNT usable sockets. S must be located. */
 void sch__sockets_gpus(const struct sch_sockets *s, const struct sch_node *n, const struct sch_room *r,
 		       const struct sch_ask *ask, uint32_t gpus, uint32_t count, struct mu_bits *ret);
+
+/* The fewest sockets of N that have COUNT GPUs between them, free or not; 0 unless the socket of every GPU is known. */
+uint32_t sch__sockets_for_gpus(const struct sch_node *n, uint64_t count);
+
+/* Counts as taken in R each free device whose cores are known, and have none of CPUS. */
+void sch__take_far_devices(const struct sch_node *n, const struct mu_bits *cpus, struct sch_room *r);
 
 #endif
