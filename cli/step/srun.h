@@ -17,6 +17,7 @@ struct srun;
 struct srun_conn {
 	int fd;
 	struct srun *of; /* whose part of the step it is: of the step itself, or of one component */
+	bool has_succeeded; /* its node has reported an end without any failure */
 	const char *node;
 	struct stream_reader reader;
 	struct mu_buf to_send;

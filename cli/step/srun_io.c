@@ -287,6 +287,7 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 		say_aborted(io);
 	if (m->has_span_usec && c->granted_msec)
 		c->ended_msec = c->granted_msec + m->span_usec / 1000;
+	c->has_succeeded = !m->exit_code && !m->exit_signal && m->cause == END_NONE && !m->start_failed;
 	c->start_failed = m->start_failed;
 	c->tasks_started = m->tasks_started;
 	io->step_code = m->exit_code > io->step_code ? m->exit_code : io->step_code;

@@ -5,6 +5,7 @@
 
 #include "cli/client/ask.h"
 #include "proto/schema/pb.h"
+#include "proto/value/step_state.h"
 #include "proto/value/usage.h"
 
 static bool has_lost_part(const struct srun *s)
@@ -45,17 +46,37 @@ static int64_t last_task_end_msec(const struct srun *s)
 	return end_msec ? MIN(end_msec, now_msec) : now_msec;
 }
 
-void srun_result_send(struct srun *s, Mu__StepEnded result, int stop_fd)
+/* Whether all tasks in the record of PART have succeeded. A component without a manager is in the record of S. */
+static bool has_succeeded(const struct srun *s, const struct srun *part)
+{
+	for (size_t i = 0; i < s->conns; i++) {
+		const struct srun *record = s->conn[i].of->manager ? s->conn[i].of : s;
+
+		if (record == part && !s->conn[i].has_succeeded)
+			return false;
+	}
+	return true;
+}
+
+void srun_result_send(struct srun *s, Mu__StepEnded whole, int stop_fd)
 {
 	int64_t end_msec = last_task_end_msec(s);
+	/* A task's failure belongs to its own component, and a cause such as a cancellation to all. */
+	bool has_own_results = s->parts && whole.cause == END_NONE && whole.first_failure;
 
-	result.has_node_shut_down = result.node_shut_down = s->node_shut_down;
+	whole.has_node_shut_down = whole.node_shut_down = s->node_shut_down;
 	for (size_t k = 0; k <= s->parts; k++) {
 		MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
 		struct srun *part = k ? &s->part[k - 1] : s;
 
 		if (!part->manager)
 			continue;
+		Mu__StepEnded result = whole;
+
+		if (has_own_results && has_succeeded(s, part)) {
+			result.exit_code = result.exit_signal = 0;
+			result.first_failure = NULL;
+		}
 		result.usage = &part->usage;
 		result.has_span_usec = true;
 		result.span_usec = (end_msec - part->granted_msec) * 1000;

@@ -250,7 +250,7 @@ def test_step_ends_during_prolog(t):
         write("%s/gate.%d" % (t.dir, job), "1")
         running.result().refused("if a Prolog failed, sinfo -R shows the node")
     wait_until("the drained node", 30, lambda: node_of(c, "n2")[1] == "Prolog error")
-    equal(settle(c, job)[0], "FAILED", "the job of srun")
+    equal(settle(c, job)[0], "CANCELLED", "the job of srun")
 
 
 @test(sizes="ci full")

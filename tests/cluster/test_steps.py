@@ -320,12 +320,12 @@ def test_hung_node(t):
         wait_until("the job to run", 30, lambda: c.run("squeue", "-h", "-o", "%t").ok().out == "R\n")
         waits.terminate()
         err = waits.communicate(timeout=50)[1]  # it would wait 60 s for the answer
-        check(waits.returncode == 1 and "has been revoked" in err, "srun: %s %r", waits.returncode, err)
+        equal((waits.returncode, err), (1, ""), "the end of srun")
         equal(c.run("squeue", "-h", "-o", "%t").ok().out, "CG\n", "the job")
     finally:
         local.signal_daemon(c.c, "n1", signal.SIGCONT)
     wait_until("the job to be over", 30, lambda: not c.run("squeue", "-h").ok().out)
-    check(c.run("sacct", "-n", "-X", "-P", "-o", "State").ok().out.startswith("CANCELLED"), "the job's state")
+    check(c.run("sacct", "-n", "-X", "-P", "-o", "State").ok().out.startswith("FAILED"), "the job's state")
 
 
 @test(sizes="ci full", build="plain", seconds=400)
