@@ -91,11 +91,12 @@ def test_role_tries_new_version(t):
     tasks = [{"ansible.builtin.include_role": {"name": "muster", "tasks_from": "try_version.yml"}}]
     variables = {"muster_package_manager": "apt", "muster__version": "2", "muster__state_dir": str(top)}
 
-    (top / "slurm.conf").write_text(CONF + "JobSubmitPlugins=throttle\n")
+    (top / "slurm.conf").write_text(CONF + "MaxJobCount=many\n")
     done = play(top, tasks, variables)
-    check(done.code and "JobSubmitPlugins=throttle" in done.out and "old muster_version" in done.out, "the refusal:\n%s", done.out)
+    check(done.code and "MaxJobCount" in done.out and "old muster_version" in done.out, "the refusal:\n%s", done.out)
     equal((top / "calls").read_text(), "-qq download muster-client=2 muster-controller=2\n", "the call of apt-get")
-    (top / "slurm.conf").write_text(CONF)
+    # A cluster keeps an unsupported setting that it already runs with.
+    (top / "slurm.conf").write_text(CONF + "JobSubmitPlugins=throttle\n")
     play(top, tasks, variables).ok()
     check(not (top / "trial").exists(), "the unpacked programs remain")
 
