@@ -52,12 +52,13 @@ def test_words_of_scontrol(t):
     other = c.sbatch("-J", "other", "-H", "--delay-boot=5", "--wrap", "true")
     check("DelayBoot=00:05:00" in c.run("scontrol", "show", "job", other).ok().out, "DelayBoot of a job")
     check("DelayBoot=00:00:00" in c.run("scontrol", "show", "job", first).ok().out, "DelayBoot of another")
-    c.run("scontrol", "release", "jobname=twin", user=USER).refused("Job name twin not found")
+    c.run("scontrol", "release", "jobname=twin", user=USER).ok()  # As in Slurm, a name need not match.
+    equal(c.run("squeue", "-h", "-n", "twin", "-o", "%r").ok().out.split(), ["JobHeldUser"] * 2, "another user's jobs of that name")
     c.run("scontrol", "release", "jobname=twin").ok()
     ended = c.wait_ended(first, second)
     equal([ended[job][0] for job in (first, second)], ["COMPLETED", "COMPLETED"], "jobs released by their name")
     equal(c.run("squeue", "-h", "-o", "%T", "-j", other).ok().out, "PENDING\n", "the job of another name")
-    c.run("scontrol", "hold", "name=nosuch").refused("Job name nosuch not found")
+    c.run("scontrol", "hold", "name=nosuch").ok()
     long = c.sbatch("-n1", "--wrap", "sleep 300")
     wait_until("the script's processes to be listed", 20, lambda: any(
         line.split()[1:3] == [str(long), "batch"] for line in c.run("scontrol", "listpids", "%d.batch" % long).out.splitlines()))
