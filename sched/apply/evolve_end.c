@@ -182,7 +182,8 @@ static void launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 	if (end.requeue && (!facts.unstarted || end.cause == SCH_END_PROLOG_HELD))
 		j->run->system_requeues++;
 	j->run->recovery.unlaunched = true;
-	if (end.cause == SCH_END_PROLOG_NO_REQUEUE && !facts.batch && sch__since(ev->st, SCH_LEVEL_PROLOG_STATUS)) {
+	if (end.cause == SCH_END_PROLOG_NO_REQUEUE && !facts.batch &&
+	    sch__since(ev->st, SCH_LEVEL_PROLOG_STATUS)) {
 		j->run->exit_code = 0;
 		j->run->exit_signal = MU_PROLOG_STATUS_SIGNAL;
 		j->has_canceller = true;
