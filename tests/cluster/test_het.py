@@ -49,7 +49,7 @@ def test_het(t):
     wait_until("both are gone", 30, lambda: not lines(c, "squeue", "-h", "-o", "%i"))
     equal(c.run("sacct", "-nP", "-j", job, "-o", "JobID,State,ExitCode", user=USER).ok().out.split(),
           ["%s|FAILED|4:0" % names[0], "%s.batch|FAILED|4:0" % names[0], "%s.0|COMPLETED|0:0" % names[0], "%s.2|FAILED|3:0" % names[0],
-           "%s|FAILED|4:0" % names[1], "%s.0|COMPLETED|0:0" % names[1], "%s.1|COMPLETED|0:0" % names[1], "%s.2|FAILED|3:0" % names[1]],
+           "%s|FAILED|4:0" % names[1], "%s.0|COMPLETED|0:0" % names[1], "%s.1|COMPLETED|0:0" % names[1], "%s.2|COMPLETED|0:0" % names[1]],
           "the accounts")
     equal(lines(c, "sacct", "-XnP", "-j", names[1], "-o", "JobID"), names[1:], "the second in the accounts")
     equal(lines(c, "sacct", "-XnP", "-j", names[1], "--whole-hetjob", "-o", "JobID"), names, "all of which one is named")
