@@ -9,6 +9,7 @@
 
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
+#include "proto/config/extra_keys.h"
 #include "proto/value/units.h"
 
 static const enum mu_conf_key tiers[MU_KEEP_TIERS] = {
@@ -64,7 +65,8 @@ int mu_keep_parse(const char *text, int64_t *ret_sec, char ret_text[MU_KEEP_TEXT
 
 int64_t mu_keep_sec(const Mu__Config *config, enum mu_keep_tier tier)
 {
-	const char *value = mu_conf_stored(config, tiers[tier]);
+	enum mu_conf_key key = tiers[tier];
+	const char *value = mu_conf_keys[key].is_extra ? mu_conf_extra(config, key) : mu_conf_stored(config, key);
 	char text[MU_KEEP_TEXT];
 	int64_t sec;
 

@@ -31,7 +31,7 @@ struct answer {
 	int (*each)(struct answer *a, struct mu_view hist_row); /* not NULL: takes what would be rows of accounts */
 	void *each_arg;
 	uint64_t first_pos;   /* of accounts: where the log stood at the first page */
-	struct mu_map hidden; /* partitions whose jobs of others are left out */
+	struct mu_map hidden; /* partitions whose jobs are left out */
 	/* The page. */
 	ProtobufCBinaryData *row;
 	size_t count, cap, bytes, limit; /* a limit of SIZE_MAX also lifts that of time */
