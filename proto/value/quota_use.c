@@ -67,6 +67,7 @@ void mu_quota_json(struct mu_json *j, const char *name, Mu__QuotaUse *const *use
 			else
 				json_number(j, members[figure], amount);
 		}
+		json_text(j, "homes", uses[i]->homes);
 		json_object_end(j);
 	}
 	json_array_end(j);

@@ -14,7 +14,6 @@ static const struct factor {
     [FACTOR(EARLIER_PLAN)] = {"earlier plan", "it already has a planned start, which this job may not delay"},
     [FACTOR(PREEMPTION)] = {"preemption", "it has already preempted jobs to get these resources"},
     [FACTOR(RESTART)] = {"restart", "it is restarting after a failure"},
-    [FACTOR(CHECKPOINT)] = {"checkpoint", "it was reclaimed after it had reported a checkpoint"},
     [FACTOR(FIXED_PRIORITY)] = {"a priority set by hand", "one of the two priorities was set by hand"},
     [FACTOR(AGE)] = {"age", "it has waited longer"},
     [FACTOR(FAIR_SHARE)] = {"fair share",

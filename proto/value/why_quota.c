@@ -77,14 +77,12 @@ static void print_own_quota(const Mu__Obstacle *o, const Mu__QuotaUse *use, stru
 		mu_buf_printf(out, ". Its account has no quota of %s", use->tres ? use->tres : "that");
 		print_amount(", and the quotas of others leave ", use, use->effective, out);
 	}
-	if (use->pinned)
-		print_number("; other jobs that do not borrow use ", use, use->pinned, out);
-	if (use->has_too_large) {
-		print_number(". With this job it would borrow ", use,
-			     use->used + o->requested - use->effective, out);
-		print_number(" and could not give that back, because larger jobs hold ", use, use->too_large,
-			     out);
-	}
+	if (use->safe)
+		print_number("; safe jobs use ", use, use->safe, out);
+	if (use->safe && use->homes)
+		mu_buf_printf(out, " on %s", use->homes);
+	if (use->has_safe && use->safe + o->requested <= use->effective)
+		mu_buf_str(out, ". The home nodes of that quota have no room for it");
 	mu_buf_str(out, ".");
 }
 
@@ -136,7 +134,7 @@ void why_print_quota_obstacle(const Mu__Obstacle *o, struct mu_buf *out)
 
 const char *why_quota_remedy(const Mu__Obstacle *o)
 {
-	if (o->reason == REASON_AccountQuota && (!o->job_count || (o->n_quota && o->quota[0]->too_large)))
+	if (o->reason == REASON_AccountQuota && !o->job_count)
 		return "--borrow=yes or scontrol update JobId={job} Borrow=yes, with which the job can be "
 		       "preempted, or a request that fits the quota.";
 	if (o->reason == REASON_AccountBorrowLimit && !o->job_count)
@@ -156,6 +154,8 @@ static void print_figures(const Mu__QuotaUse *use, struct mu_buf *out)
 		print_number(", of which it has borrowed ", use, use->borrowed, out);
 	if (use->lent)
 		print_number(", and has lent ", use, use->lent, out);
+	if (use->homes)
+		mu_buf_printf(out, ". Its home nodes are %s", use->homes);
 	mu_buf_str(out, ".\n");
 }
 
@@ -183,9 +183,9 @@ static void print_reclaim_bars(const Mu__WaitRow *w, struct mu_buf *out)
 		Mu__ReclaimBar bar;
 		const char *text;
 	} bars[] = {
-	    {MU__RECLAIM_BAR__RECLAIM_NOT_BORROWED, "hold no more than their account's quota covers"},
+	    {MU__RECLAIM_BAR__RECLAIM_NOT_BORROWED, "are safe on their accounts' home nodes"},
 	    {MU__RECLAIM_BAR__RECLAIM_REFUSES, "do not borrow (--borrow=no, srun or salloc)"},
-	    {MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT, "count under the same quota"},
+	    {MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT, "are safe under the same quota"},
 	    {MU__RECLAIM_BAR__RECLAIM_WITHOUT_QUOTA, "use nothing that has a quota, or run in a reservation"},
 	};
 	size_t count = 0;
@@ -198,7 +198,7 @@ static void print_reclaim_bars(const Mu__WaitRow *w, struct mu_buf *out)
 			mu_buf_printf(out, "%s %s", count++ ? ", and others" : "jobs in its way",
 				      bars[i].text);
 	if (!count)
-		mu_buf_str(out, "the jobs in its way hold more than their accounts have borrowed");
+		mu_buf_str(out, "the borrowers in its way are not on its account's home nodes");
 	mu_buf_str(out, ".");
 	for (size_t i = 0; i < w->n_away; i++)
 		mu_buf_printf(out, "%s%s",
@@ -214,9 +214,9 @@ static void print_too_large_to_reclaim(const Mu__WaitRow *w, struct mu_buf *out)
 {
 	for (size_t i = 0; i < w->n_quota && w->would_borrow && !w->within_quota_of; i++) {
 		const Mu__QuotaUse *use = w->quota[i];
-		int64_t left = use->effective - use->used;
+		int64_t left = use->effective - use->safe;
 
-		if (!use->has_used || !use->lent || left <= 0 || use->needed <= left)
+		if (!use->has_safe || !use->lent || left <= 0 || use->needed <= left)
 			continue;
 		print_amount("It cannot reclaim what is lent, because it needs ", use, use->needed, out);
 		print_number(" and the quota has only ", use, left, out);
@@ -234,12 +234,6 @@ void why_print_quota_standing(const Mu__WaitRow *w, const struct mu_zone *zone, 
 		mu_buf_str(out,
 			   "It would be borrowing if it started now: jobs within their account's quota go "
 			   "first, and can reclaim it.\n");
-	else if (w->within_quota_of && w->in_place_of_own)
-		mu_buf_printf(
-		    out,
-		    "It does not borrow, and fits the quota of account %s only in place of that account's "
-		    "jobs that may borrow. It can reclaim only what those hold beyond the quota.\n",
-		    w->within_quota_of);
 	else if (w->within_quota_of && w->in_place_of_lower)
 		mu_buf_printf(out,
 			      "It is within the quota of account %s without the jobs that it may preempt, "
@@ -249,6 +243,11 @@ void why_print_quota_standing(const Mu__WaitRow *w, const struct mu_zone *zone, 
 		mu_buf_printf(out,
 			      "It is within the quota of account %s, and so goes before jobs that borrow.\n",
 			      w->within_quota_of);
+	if (w->lacks_homes)
+		mu_buf_str(
+		    out,
+		    "The quota is large enough for it, but the home nodes have no room for it, even without "
+		    "the borrowers.\n");
 	print_reclaim_bars(w, out);
 	const Mu__Obstacle *first = w->n_obstacle && w->reason == REASON_AccountQuota ? w->obstacle[0] : NULL;
 	bool has_told_figures = w->n_quota == 1 && first && first->n_quota && first->quota[0]->account;
@@ -275,15 +274,6 @@ static void print_reclaim(const Mu__JobRow *job, const struct mu_zone *zone, str
 	mu_buf_str(out, ".\n");
 }
 
-/* Whether JOB is borrowing although its account's figures show no loan. */
-static bool is_on_spare_node(const Mu__JobRow *job)
-{
-	for (size_t i = 0; i < job->n_quota; i++)
-		if (!job->quota[i]->has_used || job->quota[i]->used > job->quota[i]->effective)
-			return false;
-	return job->borrowing && job->n_quota;
-}
-
 void mu_why_borrowing(const Mu__JobRow *job, const struct mu_zone *zone, struct mu_buf *out)
 {
 	if (job->state != JOB_RUNNING)
@@ -291,14 +281,10 @@ void mu_why_borrowing(const Mu__JobRow *job, const struct mu_zone *zone, struct 
 	if (job->reclaimed_for)
 		print_reclaim(job, zone, out);
 	else if (job->borrowing)
-		mu_buf_str(out, "It is borrowing, so a job within its account's quota can reclaim it.\n");
+		mu_buf_str(out, "It is borrowing, because it is not wholly on its account's home nodes. A "
+				"job that fits on its own can reclaim it.\n");
 	else if (job->has_borrowing)
-		mu_buf_str(out, "It is not borrowing, so it cannot be reclaimed now.\n");
-	if (is_on_spare_node(job))
-		mu_buf_str(
-		    out,
-		    "Its account has borrowed earlier, or holds more CPUs, memory or shards than the nodes "
-		    "that its quota fills. It can be cut back to that many nodes.\n");
+		mu_buf_str(out, "It is not borrowing, so it cannot be reclaimed.\n");
 	for (size_t i = 0; job->has_borrowing && i < job->n_quota; i++)
 		print_figures(job->quota[i], out);
 }

@@ -49,8 +49,9 @@ size_t query_redact_quotas(const struct query_rights *r, Mu__QuotaUse **list, si
 		const char *account = use->account ? use->account : "root";
 
 		if (!query_sees_usage(r, account, NULL))
-			use->has_used = use->has_borrowed = use->has_lent = use->has_pinned = use->has_kept =
-			    use->has_too_large = 0;
+			use->has_used = use->has_borrowed = use->has_lent = use->has_safe = use->has_kept = 0;
+		if (!use->has_safe || r->hidden & VIEW_PRIVATE_NODES)
+			use->homes = NULL;
 		if (query_sees_association(r, account, NULL))
 			list[kept++] = use;
 	}
@@ -154,13 +155,13 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 	bool hides_room = r->hidden & VIEW_PRIVATE_USAGE && !acts_for_owner(r, job);
 
 	if (hides_room)
-		wait->has_would_borrow = 0;
+		wait->has_would_borrow = wait->has_lacks_homes = 0;
 	if (r->hidden & (VIEW_PRIVATE_USAGE | VIEW_PRIVATE_JOBS)) /* They tell what others have borrowed. */
 		wait->has_reclaim_bars = 0;
 	if (wait->within_quota_of && (hides_room || !query_sees_association(r, wait->within_quota_of, NULL)))
 		wait->within_quota_of = NULL;
 	if (!wait->within_quota_of)
-		wait->has_in_place_of_own = wait->has_in_place_of_lower = 0;
+		wait->has_in_place_of_lower = 0;
 	for (size_t i = 0; i < wait->n_obstacle; i++)
 		redact_obstacle(r, job, wait->obstacle[i]);
 	if (wait->later_obstacle)

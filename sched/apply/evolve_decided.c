@@ -311,14 +311,22 @@ static bool begin_fits(struct begins *g, struct begin *b, int64_t moment)
 	return true;
 }
 
-/* The quotas count the jobs that lack this mark. */
+/* For sched/policy/released_victims.h. */
 static void mark_above_quota(struct sch_state *st, struct sch_job *j)
 {
 	if (!j || !sch__lives(j) || j->run->above_quota)
 		return;
 	j->run->above_quota = true;
-	if (st->accounts.quotas)
-		sch__quota_note_mark(st->accounts.quotas, j);
+	sch__touch(st, &j->rec);
+}
+
+static void set_homes(struct sch_state *st, const Mu__HomesSet *set)
+{
+	struct sch_job *j = sch__job(st, set->job);
+
+	if (!j || !sch__lives(j) || j->attempt != set->attempt)
+		return;
+	sch__run_set_homes(j->run, set->homes);
 	sch__touch(st, &j->rec);
 }
 
@@ -333,6 +341,7 @@ static void begin_now(struct sch_ev *ev, struct begin *b, int64_t moment)
 	}
 	sch__job_start(ev, j, b->p, b->in, b->a, b->count, b->need.exclusive, b->shorter_sec, from);
 	j->run->backfilled = b->s->backfilled;
+	sch__run_set_homes(j->run, b->s->homes);
 	if (b->s->above_quota)
 		mark_above_quota(st, j);
 	st->cluster->jobs_backfilled += j->run->backfilled;
@@ -553,7 +562,9 @@ int sch__evolve_decided(struct sch_ev *ev)
 		resume(ev, d->resume[i]);
 	for (size_t i = 0; i < d->n_borrowers; i++)
 		mark_above_quota(ev->st, sch__job(ev->st, d->borrowers[i]));
-	bool moved = false;
+	for (size_t i = 0; i < d->n_homes; i++)
+		set_homes(ev->st, d->homes[i]);
+	bool moved = d->n_homes > 0;
 	for (size_t i = 0; i < d->n_reason; i++)
 		if (!is_outdated(&outdated, d->reason[i]->job))
 			moved = reason(ev, d->reason[i]) || moved;

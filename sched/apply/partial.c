@@ -93,8 +93,10 @@ void sch_partial_count_quotas(struct sch_state *st)
 		    j->assoc && j->account ? sch__assoc_at(st, j->account->text, NULL, NULL) : NULL;
 
 		j->assoc = account ? account->row->id : 0;
-		if (j->run)
-			sch__count_under_quota(st, j);
+		if (!j->run)
+			continue;
+		mu_map_put_u64(&st->living, j->id, j);
+		sch__count_under_quota(st, j);
 	}
 }
 

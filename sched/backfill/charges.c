@@ -2,9 +2,9 @@
 #include "sched/backfill/charges.h"
 
 #include "proto/base/min_max.h"
+#include "sched/backfill/home_search.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
-#include "sched/backfill/own_nodes.h"
 #include "sched/select/gpu_types.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
@@ -35,15 +35,20 @@ static void toggle(void *arg)
 	sch__limit_note(c->st, charge->job, charge->part, &charge->demand, charge->job->time_limit_sec, sign,
 			&c->extra);
 	if (charge->load.leaf)
-		sch__ledger_add_job(c->ledger, &charge->load, sign);
-	if (charge->is_protected)
-		sch__own_nodes_add(c, charge->load.leaf, charge->pick, charge->count, sign);
-	if (charge->blocked.node_gpus)
-		sch__blocked_add(c->ledger, sch__charged_holder(c, charge->job, &charge->load),
-				 charge->load.pinned, &charge->blocked, sign);
+		sch__ledger_add(c->ledger, &charge->load, sign);
+	if (c->ledger)
+		sch__homes_add(c->ledger->homes, &charge->tenant, !charge->is_cancelled);
 	c->load_version++;
 	c->charge_version++;
 	sch__journal_add(&c->journal, toggle, change, sizeof(*change));
+}
+
+static void find_claimed_homes(struct sch_cycle *c, struct sch_charge *charge)
+{
+	charge->tenant = sch__new_tenant(c->ledger->homes, charge->job, charge->part, &charge->load,
+					 charge->demand.rows, (uint32_t)charge->demand.v[SCH_TRES_NODE]);
+	charge->tenant.end_usec = charge->end_usec;
+	sch__find_homes(c, &(struct sch_home_request){charge->part, .has_promise = true}, &charge->tenant);
 }
 
 static const struct sch_charge *add(struct sch_cycle *c, const struct sch_charge *model, bool is_under_quotas)
@@ -53,7 +58,8 @@ static const struct sch_charge *add(struct sch_cycle *c, const struct sch_charge
 
 	if (c->ledger && is_under_quotas)
 		sch__ledger_load(c->ledger, charge->job, &charge->demand, &charge->load);
-	charge->is_protected = sch__would_be_protected(c, charge->job, &charge->load);
+	if (c->ledger && charge->claim)
+		find_claimed_homes(c, charge);
 	charge->is_cancelled = true;
 	charge->next = notes->charges;
 	sch__journal_save(&c->journal, &notes->charges, sizeof(void *));
@@ -64,14 +70,15 @@ static const struct sch_charge *add(struct sch_cycle *c, const struct sch_charge
 	return charge;
 }
 
-struct sch_blocked_gpus sch__blocked_by(const struct sch_cycle *c, const struct sch_placement *p)
+uint32_t sch__claimed_level(const struct sch_cycle *c, const struct sch_job *job)
 {
-	struct sch_blocked_gpus blocked = {0};
+	uint32_t level = UINT32_MAX;
 
-	for (uint32_t i = 0; c->ledger && c->ledger->counts_nodes && !p->resv && i < p->count; i++)
-		sch__block_gpus(c->ledger, p->pick[i].node, p->start->alloc[i]->cpus,
-				p->start->alloc[i]->mem_mib, &blocked);
-	return blocked;
+	for (const struct sch_charge *charge = sch__read_notes(c, job->id)->charges; charge;
+	     charge = charge->next)
+		if (charge->claim && !charge->claim->dropped)
+			level = MU_MIN(level, sch__level_of(&charge->tenant));
+	return level;
 }
 
 void sch__charge_start(struct sch_cycle *c, const struct sch_placement *p, int64_t end_usec)
@@ -83,10 +90,7 @@ void sch__charge_start(struct sch_cycle *c, const struct sch_placement *p, int64
 				   .part = p->request->need.part,
 				   .end_usec = end_usec,
 				   .demand = p->demand,
-				   .start = p->start,
-				   .pick = p->pick,
-				   .count = p->count,
-				   .blocked = sch__blocked_by(c, p)};
+				   .tenant = p->tenant};
 
 	sch__limit_guard_start(c, add(c, &start, !p->resv));
 }
@@ -140,9 +144,7 @@ void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job)
 					    .job = job,
 					    .part = claim->part,
 					    .claim = claim,
-					    .end_usec = claim->until_usec,
-					    .pick = claim->pick,
-					    .count = claim->count};
+					    .end_usec = claim->until_usec};
 
 		find_demand(c, claim, &charge.demand);
 		add(c, &charge, true);
@@ -198,10 +200,6 @@ size_t sch__begin_trial_for(struct sch_cycle *c, const struct sch_job *job, bool
 	sch__cancel_charge(c, job, SCH_CHARGE_RESUME);
 	if (in_place_of_claim)
 		sch__cancel_charge(c, job, SCH_CHARGE_CLAIM);
-	if (in_place_of_claim && c->ledger && job->plan_claim && sch__cycle_plans(c, job).claims) {
-		sch__journal_save(&c->journal, &c->ledger->claimant, sizeof c->ledger->claimant);
-		c->ledger->claimant = job->id;
-	}
 	return trial;
 }
 
@@ -225,7 +223,7 @@ void sch__credit_running(struct sch_cycle *c, const struct sch_job *job, int sig
 	c->load_version++;
 	c->charge_version++;
 	if (holding)
-		sch__ledger_add_job(c->ledger, &holding->load, -sign);
+		sch__ledger_add(c->ledger, &holding->load, -sign);
 	sch__credit_limits(c, job, sign, &c->extra);
 }
 

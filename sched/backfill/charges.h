@@ -6,7 +6,6 @@
 #define SCHED_BACKFILL_CHARGES_H
 
 #include "sched/backfill/placement.h"
-#include "sched/policy/node_use.h"
 
 enum sch_charge_kind { SCH_CHARGE_START, SCH_CHARGE_CLAIM, SCH_CHARGE_RESUME };
 
@@ -19,24 +18,14 @@ struct sch_charge {
 	const struct sch_plan *claim; /* for which it stands; may be NULL */
 	int64_t end_usec;
 	struct sch_demand demand;
-	struct sch_quota_load load;  /* has no leaf if quotas do not apply */
-	Mu__Start *start;	     /* for which it stands; may be NULL */
-	const struct sch_pick *pick; /* the nodes of either */
-	uint32_t count;
-	bool is_protected; /* see own_nodes.h */
-	struct sch_blocked_gpus blocked;
+	struct sch_quota_load load; /* has no leaf if it holds nothing with a quota */
+	struct sch_tenant tenant;
 };
 
 /* P starts, and runs until END_USEC. */
 void sch__charge_start(struct sch_cycle *c, const struct sch_placement *p, int64_t end_usec);
-/* The leaf under which the CPUs and memory of the pending JOB with LOAD count. */
-static inline const struct sch_quota_holder *
-sch__charged_holder(const struct sch_cycle *c, const struct sch_job *job, const struct sch_quota_load *load)
-{
-	return load->leaf ? load->leaf : sch__ledger_home(c->ledger, job);
-}
-/* What P, which has its nodes, blocks of their GPUs. */
-struct sch_blocked_gpus sch__blocked_by(const struct sch_cycle *c, const struct sch_placement *p);
+/* The lowest level (sched/policy/homes.h) among the claims of JOB, also in a trial in place of one; UINT32_MAX if none is safe. */
+uint32_t sch__claimed_level(const struct sch_cycle *c, const struct sch_job *job);
 /* Call each of these once for a slice. The first also takes the nodes that such jobs keep from the available ones. */
 void sch__charge_resuming_jobs(struct sch_cycle *c);
 void sch__charge_all_claims(struct sch_cycle *c);

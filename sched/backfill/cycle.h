@@ -55,7 +55,7 @@ struct sch_planned_job {
 struct sch_decision {
 	struct sch_list starts, reasons, stops, lost, preemptions, resumed;
 	struct sch_list idle_gpus, services;
-	struct sch_list borrowers; /* running jobs; see sch__mark_borrowers */
+	struct sch_list homes;	   /* see promotion.h */
 	struct sch_list replanned; /* jobs whose plans on the timeline differ from their rows */
 	size_t bytes;
 	uint32_t rows; /* that applying it will write */
@@ -75,10 +75,10 @@ struct sch_job_notes {
 	struct sch_kept_cpus *kept_cpus; /* of a suspended job; see resume.h */
 };
 
-/* How far the jobs within quotas have been served; see quota_first.h. All zeros: not at all. */
+/* How far the jobs within quotas have been served; see quota_first.h. */
 struct sch_quota_cursor {
 	enum sch_standing_kind kind; /* SCH_BEYOND_QUOTA: the round is over */
-	uint64_t key;		     /* of the next job in the queue */
+	struct sch_rank next;	     /* the tier and key of the next job */
 	int64_t begun_usec;	     /* of the round */
 };
 
@@ -129,7 +129,10 @@ struct sch_cycle {
 	struct sch_ledger *ledger; /* the quotas; NULL: there are none */
 	struct sch_list charges;   /* to those two; see charges.h */
 	struct sch_list *leaving;  /* see leaving.h */
-	struct sch_own_nodes *own_nodes;
+	struct mu_bits home_nodes; /* see sch__choose_on_homes */
+	bool has_promoted, has_served_quotas;
+	bool has_awaited_homes;	   /* a run was not promoted, because a waiter might start at once */
+	uint64_t promoted_version; /* the charge_version of the last promotions */
 	uint32_t searches_for_held_nodes;
 
 	struct sch_plan_bounds *bounds;

@@ -18,9 +18,9 @@
 #include "sched/backfill/idle_trial.h"
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/observer.h"
-#include "sched/backfill/own_nodes.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
+#include "sched/backfill/promotion.h"
 #include "sched/backfill/quota_first.h"
 #include "sched/backfill/resume.h"
 #include "sched/backfill/services.h"
@@ -194,14 +194,17 @@ static bool schedule(struct sch_cycle *c)
 	sch__start_expedited_jobs(c);
 	sch__start_claims(c);
 	sch__charge_all_claims(c);
+	sch__drop_claims_without_homes(c);
 	sch__find_jobs_left_to_finish(c);
 
-	/* 4. Start the jobs that are within a quota, or reclaim for them. Those that are about to become eligible
-	 * keep their places. */
+	/* 4. Give spare homes to the oldest borrowers. Then start the jobs that fit on their homes, or reclaim for them.
+	 * Those that are about to become eligible keep their places. */
+	sch__promote_borrowers(c);
 	open_queues(c);
 	if (c->ledger && !sch__serve_within_quotas(c, !c->settled || new_jobs.may_change_quotas) &&
 	    !sch__is_idle_trial(c))
 		return false;
+	c->has_served_quotas = true;
 
 	/* 5. Visit all jobs in the order of the queue: start each, preempt for it, or plan it. */
 	if (!walk_queues(c, &new_jobs))
@@ -248,10 +251,8 @@ static void write_lists(struct sch_cycle *c, Mu__Decided *d)
 	d->resume = mu_arena_reserve(c->arena, c->decision.resumed.count * sizeof(d->resume[0]));
 	for (; d->n_resume < c->decision.resumed.count; d->n_resume++)
 		d->resume[d->n_resume] = ((const struct sch_job *)c->decision.resumed.v[d->n_resume])->id;
-	d->borrowers = mu_arena_reserve(c->arena, c->decision.borrowers.count * sizeof(d->borrowers[0]));
-	for (; d->n_borrowers < c->decision.borrowers.count; d->n_borrowers++)
-		d->borrowers[d->n_borrowers] =
-		    ((const struct sch_job *)c->decision.borrowers.v[d->n_borrowers])->id;
+	d->homes = (Mu__HomesSet **)c->decision.homes.v;
+	d->n_homes = c->decision.homes.count;
 	sch__write_plans(c, d);
 }
 
@@ -276,8 +277,7 @@ static bool try_idle_victims(const struct sch_state *st, uint64_t max_steps, str
 static bool says_something(const Mu__Decided *d)
 {
 	return d->n_start || d->n_reason || d->n_plan || d->n_stop || d->n_lost || d->n_preempt ||
-	       d->n_resume || d->n_idle_gpus || d->n_borrowers || d->n_service || d->cursor_in ||
-	       d->cursor_out;
+	       d->n_resume || d->n_idle_gpus || d->n_homes || d->n_service || d->cursor_in || d->cursor_out;
 }
 
 void sch_set_shortcuts(const struct sch_state *st, enum sch_shortcuts shortcuts)
@@ -298,7 +298,7 @@ static Mu__Decided *decide(const struct sch_state *st, uint32_t budget_steps, ui
 	c.max_steps = max_steps;
 	if (!schedule(&c))
 		hand_over(&c, decision);
-	sch__mark_borrowers(&c);
+	sch__decide_homes(&c);
 	write_lists(&c, decision);
 	if (observer && observer->finished)
 		observer->finished(&c);

@@ -27,7 +27,7 @@ struct gap {
 static bool is_under_quota(const struct sch_state *st, const struct sch_job *job)
 {
 	return st->accounts.quotas &&
-	       sch__quota_home(st->accounts.quotas, sch__assoc(st, job->assoc))->guarantees;
+	       sch__account_leaf(st->accounts.quotas, sch__assoc(st, job->assoc))->guarantees;
 }
 
 bool sch__is_gap_filler(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part)

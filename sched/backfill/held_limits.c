@@ -53,8 +53,7 @@ bool sch__may_reclaim_obstacle(struct sch_cycle *c, const struct sch_rights *rig
 	if (!sch__reclaims(rights->victims))
 		return false;
 	if (sch__is_quota_reason(obstacle))
-		return rights->victims == SCH_BORROWING_AND_LOWER_JOBS ||
-		       (rights->standing.kind == SCH_IN_PLACE_OF_OWN && obstacle != REASON_AccountQuota);
+		return rights->victims == SCH_BORROWING_AND_LOWER_JOBS;
 	sch__demand_waiting(c->st, job, part, &demand);
 	return sch__limit_start(c->st, job, part, &demand, job->time_limit_sec, &c->extra) == obstacle &&
 	       !sch__limit_start(c->st, job, part, &demand, job->time_limit_sec,
@@ -76,12 +75,9 @@ bool sch__idle_jobs_may_hold(struct sch_cycle *c, const struct sch_job *job, con
 	return !sch__limit_start(c->st, job, part, &demand, job->time_limit_sec, extra);
 }
 
-bool sch__needs_more_than_nodes(const struct sch_cycle *c, const struct sch_rights *rights,
-				const struct sch_job *job)
+bool sch__needs_more_than_nodes(const struct sch_rights *rights, const struct sch_job *job)
 {
-	bool may_need_lent = rights->standing.kind == SCH_IN_PLACE_OF_OWN && c->ledger->tree->has_limits;
-
-	return may_need_lent || sch__rare(job)->licenses || rights->victims == SCH_BORROWING_AND_LOWER_JOBS;
+	return sch__rare(job)->licenses || rights->victims == SCH_BORROWING_AND_LOWER_JOBS;
 }
 
 bool sch__awaits_reclaimed_limit(struct sch_cycle *c, const struct sch_job *job)

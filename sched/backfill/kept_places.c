@@ -59,7 +59,7 @@ static bool keep_place_in(struct sch_cycle *c, struct sch_kept_places *kept, con
 	    sch__best_rights(c, &copy, part).standing.kind != SCH_WITHIN_OWN_QUOTA)
 		return false;
 	struct sch_job *owner = mu_arena_dup(c->arena, &copy, sizeof copy);
-	struct sch_preview place = sch__preview_within_quota(c, owner, part);
+	struct sch_preview place = sch__preview_within_quota(c, owner, part, SCH_WITHIN_OWN_QUOTA);
 
 	kept->searches++;
 	/* The victims of a place stay in the timeline, so another job's claim on that node would seem not to fit. */

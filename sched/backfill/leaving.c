@@ -61,7 +61,6 @@ static void leave_if_ends_by(struct sch_cycle *c, struct sch_job *job, int64_t a
 	sch__leaving(c);
 	add_from_state(c, job);
 	sch__ledger_add_staying(c->ledger, &holding->load, -1);
-	sch__node_use_add(c->ledger, job, &holding->load, -1);
 	sch__notes(c, sch__plan_group(job))->is_taken = true;
 }
 

@@ -189,12 +189,11 @@ static struct sch_node_refusal from_plans(const struct question *q)
 
 static struct sch_node_refusal from_jobs_ahead(const struct question *q)
 {
-	const struct mu_bits *among = q->search->scope->rights.among;
 	uint32_t rank = q->node->rank;
 	bool is_open = mu_bits_test(q->search->scope->nodes, rank) || mu_bits_test(&q->c->available, rank);
 	bool is_freed_by_victims = !mu_bits_test(&q->c->st->open, rank);
 
-	if (among && !mu_bits_test(among, rank))
+	if (q->search->scope->rights.homes && !mu_bits_test(&q->c->home_nodes, rank))
 		return plain(TRACE_KEPT_TOGETHER);
 	if (is_open)
 		return plain(TRACE_NONE);

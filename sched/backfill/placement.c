@@ -3,16 +3,17 @@
 
 #include "sched/backfill/charges.h"
 #include "sched/backfill/gap_fill.h"
+#include "sched/backfill/home_search.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/observer.h"
 #include "sched/backfill/planning.h"
-#include "sched/backfill/quota_order.h"
 #include "sched/backfill/shortcut_failures.h"
 #include "sched/backfill/shortcut_totals.h"
 #include "sched/backfill/victim_list.h"
 #include "sched/fault/end_record.h"
 #include "sched/policy/limit.h"
+#include "sched/policy/released_homes.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/gpu_types.h"
@@ -93,44 +94,58 @@ static Mu__AllocNode *allocate_on(const struct search *s, const struct sch_pick 
 	return row;
 }
 
-/* False if quotas do not apply to P. */
-static bool quota_load(const struct sch_cycle *c, const struct sch_placement *p, struct sch_quota_load *ret)
+static bool starts_on_promise(const struct sch_rights *rights)
 {
-	if (!c->ledger || p->resv)
-		return false;
-	sch__ledger_load(c->ledger, p->job, &p->demand, ret);
-	return ret->leaf != NULL;
+	return rights->goes_first && !rights->victims;
 }
 
-bool sch__placement_blocks_too_much(struct sch_cycle *c, const struct sch_placement *p,
-				    enum sch_blockers jobs)
+static bool has_promise(const struct sch_cycle *c, const struct sch_scope *scope,
+			const struct sch_placement *p)
 {
-	struct sch_blocked_gpus blocked = sch__blocked_by(c, p);
-	struct sch_quota_load load;
+	bool has_claim = c->has_claims && sch__cycle_plans(c, p->job).claims;
 
-	if (!blocked.node_gpus)
-		return false;
-	sch__ledger_load(c->ledger, p->job, &p->demand, &load);
-	return sch__blocks_too_much(c->ledger, sch__charged_holder(c, p->job, &load), jobs, &blocked);
+	return starts_on_promise(&scope->rights) || (has_claim && !p->is_additional);
 }
 
-/* Its nodes can give a job more than it asked for, or another type of GPU, and so take it out of its standing. */
+/* Finds out on whose homes the job would be. */
+static void find_homes(const struct search *s, const struct sch_quota_load *load)
+{
+	struct sch_cycle *c = s->c;
+	struct sch_placement *p = s->p;
+	struct sch_home_request request = {p->request->need.part, .has_promise = has_promise(c, s->scope, p)};
+
+	if (!s->scope->rights.homes && !starts_on_promise(&s->scope->rights))
+		request.nodes = &p->request->nodes;
+	p->tenant = sch__new_tenant(c->ledger->homes, p->job, request.part, load, p->start->alloc, p->count);
+	p->tenant.end_usec = expected_end(c, p) + s->scope->wait_usec;
+	sch__find_homes(c, &request, &p->tenant);
+	p->waiter = request.waiter;
+	if (sch__rows_have_homes(c->st))
+		p->start->homes = sch__homes_row(c->ledger->homes, &p->tenant);
+}
+
 static uint32_t exceeded_quota(const struct search *s)
 {
-	const struct sch_job_standing *standing = &s->scope->rights.standing;
-	struct sch_quota_load load;
+	const struct sch_rights *rights = &s->scope->rights;
+	const struct sch_tenant *tenant = &s->p->tenant;
+	struct sch_ledger *ledger = s->c->ledger;
 
-	if (s->c->ledger && sch__refuses_to_borrow(s->c->st, s->p->job) &&
-	    sch__placement_blocks_too_much(s->c, s->p, SCH_PINNED_BLOCKERS))
-		return REASON_AccountQuota;
-	if (!quota_load(s->c, s->p, &load))
+	if (!ledger || s->p->resv)
 		return REASON_None;
-	uint32_t reason = sch__ledger_refusal(s->c->ledger, &load, true);
+	struct sch_quota_load *load = mu_arena_reserve(s->c->arena, sizeof(*load));
 
-	if (!reason && sch__ledger_standing(s->c->ledger, &load).kind > standing->kind &&
-	    (!s->p->job->het_count || s->scope->rights.victims == SCH_BORROWING_AND_LOWER_JOBS))
+	sch__ledger_load(ledger, s->p->job, &s->p->demand, load);
+	find_homes(s, load);
+	if (!tenant->leaf || (tenant->holder == tenant->leaf && tenant->leaf->guarantees))
+		return REASON_None;
+	if ((tenant->is_pinned && !tenant->holder) ||
+	    (rights->homes && !sch__holder_is_below(tenant->holder, rights->homes)))
 		return REASON_AccountQuota;
-	return reason;
+	/* Its nodes can give a job more than it asked for, or another type of GPU. */
+	if (rights->standing.kind == SCH_WITHIN_SHARE && !s->p->job->het_count &&
+	    sch__ledger_standing(ledger, load, SCH_WITHIN_SHARE).kind != SCH_WITHIN_SHARE)
+		return REASON_AccountQuota;
+	return sch__ledger_refuses_loan(ledger, load, true);
 }
 
 static uint32_t exceeded_limit(const struct search *s)
@@ -139,6 +154,8 @@ static uint32_t exceeded_limit(const struct search *s)
 	struct sch_placement *p = s->p;
 	const struct sch_part *part = p->request->need.part;
 
+	p->tenant = (struct sch_tenant){0};
+	p->waiter = NULL;
 	if (!c->st->accounts.policy.limits && !c->ledger)
 		return REASON_None;
 	sch__demand_rows(c->st, p->job, part, p->start->alloc, p->count, &p->demand);
@@ -337,6 +354,26 @@ static uint32_t select_beside_running(const struct search *s, const struct mu_bi
 	return count;
 }
 
+/* Only the timeline knows that the users of victims leave their nodes. */
+static bool needs_timeline(const struct search *s)
+{
+	return plans_bind(s->c) || s->scope->planned_nodes || s->scope->wait_usec;
+}
+
+static uint32_t select_among(void *arg, const struct mu_bits *nodes)
+{
+	return needs_timeline(arg) ? select_beside_plans(arg, nodes)
+				   : select_beside_running(arg, nodes, NULL);
+}
+
+static uint32_t select_on_homes(struct search *s, const struct mu_bits *nodes)
+{
+	struct sch_home_search search = {
+	    s->scope->rights.homes, s->p->job, s->p->request, s->end_usec, &s->view, select_among, s};
+
+	return sch__choose_on_homes(s->c, &search, nodes);
+}
+
 static uint32_t select_nodes(struct search *s)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
@@ -351,8 +388,9 @@ static uint32_t select_nodes(struct search *s)
 			 s->need.max_nodes == request->need.max_nodes;
 	struct sch_known_room *known = is_shared ? sch__known_room(c, request) : NULL;
 
-	/* Only the timeline knows that the users of victims leave their nodes. */
-	if (!plans_bind(c) && !s->scope->planned_nodes && !s->scope->wait_usec)
+	if (s->scope->rights.homes && !s->p->resv)
+		return select_on_homes(s, &nodes);
+	if (!needs_timeline(s))
 		return select_beside_running(s, &nodes, known);
 	uint32_t count = select_beside_plans(s, &nodes);
 
@@ -384,8 +422,7 @@ static struct search search_for(struct sch_cycle *c, const struct sch_scope *sco
 			   .view = sch__rights_view(st, &scope->rights, job, p->request->need.part, p->resv)};
 
 	s.need.packing = !st->config.first_fit && !job->het_count;
-	if (s.need.packing && c->ledger &&
-	    (c->ledger->counts_nodes || sch__ledger_home(c->ledger, job)->guarantees))
+	if (s.need.packing && c->ledger)
 		s.need.packing_assoc = job->assoc;
 	s.view.cores_masked = sch__resv_parts(st);
 	if (sch__resv_confines_gpus(st, p->resv)) /* No plan counts on its cores or GPUs. */
@@ -547,25 +584,33 @@ static bool fits_in_gap(struct sch_cycle *c, const struct sch_scope *scope, stru
 	       sch__job_requeues(c->st, p->job) && fits_within_limits(c, &gap, p);
 }
 
+/* A job that has reclaimed its homes waits for them, and does not borrow meanwhile. */
+static bool gives_up_homes(const struct sch_cycle *c, const struct sch_scope *scope,
+			   const struct sch_placement *p)
+{
+	if (!c->has_claims || p->resv || p->is_additional || starts_on_promise(&scope->rights))
+		return false;
+	return sch__level_of(&p->tenant) > sch__claimed_level(c, p->job) &&
+	       sch__cycle_plans(c, p->job).claims >= sch__tasks_ready(c, p->job);
+}
+
 /* For a job that has its nodes. */
 static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope *scope,
 				     struct sch_placement *p)
 {
 	const struct sch_part *part = p->request->need.part;
 	uint32_t claims = c->has_claims ? sch__cycle_plans(c, p->job).claims : 0;
-	bool has_promise =
-	    (scope->rights.goes_first && !scope->rights.victims) || (claims && !p->is_additional);
 	int64_t end = expected_end(c, p);
 	struct sch_limit_needs needs;
-	struct sch_quota_load load;
 
 	if (p->reason)
 		return SCH_OVER_LIMIT;
-	if (has_promise)
+	if (gives_up_homes(c, scope, p))
+		return SCH_NO_ROOM;
+	if (has_promise(c, scope, p))
 		return SCH_FITS;
 	p->allowed_usec = c->now_usec;
-	if (quota_load(c, p, &load) &&
-	    sch__delays_quota_waiter(c, p->job, part, &load, end + scope->wait_usec)) {
+	if (p->waiter) {
 		p->allowed_usec = INT64_MAX;
 	} else if (!scope->rights.goes_first) {
 		sch__limit_needs(c->st, p->job, part, &p->demand, &needs);
@@ -578,6 +623,33 @@ static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope
 		return SCH_FITS;
 	p->reason = REASON_Priority;
 	return SCH_DEFERS;
+}
+
+/* The same. If those nodes will not do, a job that refuses to borrow tries its homes, and one that would delay an earlier job on
+ * the homes tries to borrow. */
+static enum sch_outcome judge_nodes(struct sch_cycle *c, const struct sch_scope *scope,
+				    struct sch_placement *p)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	enum sch_outcome outcome = judge_limits(c, scope, p);
+	bool is_refused = p->reason == REASON_AccountQuota || (outcome == SCH_DEFERS && p->waiter);
+
+	if (!is_refused || scope->rights.goes_first)
+		return outcome;
+	struct sch_scope other = *scope;
+	struct sch_placement again = *p;
+
+	if (p->tenant.is_pinned) {
+		other.rights.homes = p->tenant.leaf;
+	} else {
+		mu_bits_copy(&nodes, scope->nodes);
+		mu_bits_andnot(&nodes, &c->ledger->homes->of[p->tenant.leaf->index].nodes);
+		other.nodes = &nodes;
+	}
+	if (!fits_within_limits(c, &other, &again) || judge_limits(c, &other, &again) != SCH_FITS)
+		return outcome;
+	*p = again;
+	return SCH_FITS;
 }
 
 /* Reservations count for the job's whole length, also where plans do not. */
@@ -609,7 +681,7 @@ static enum sch_outcome place(struct sch_cycle *c, const struct sch_scope *scope
 	if (p->reason)
 		return SCH_NOT_NOW;
 	if (fits_within_limits(c, scope, p) || fits_in_gap(c, scope, p))
-		return judge_limits(c, scope, p);
+		return judge_nodes(c, scope, p);
 	/* Plans and preemption know only the job's whole limit. */
 	p->reason = rest ? REASON_Reservation : REASON_None;
 	return rest ? SCH_NOT_NOW : SCH_NO_ROOM;

@@ -6,7 +6,7 @@
 #define SCHED_BACKFILL_PLACEMENT_H
 
 #include "sched/backfill/cycle.h"
-#include "sched/policy/node_use.h"
+#include "sched/policy/homes.h"
 
 struct sch_placement {
 	/* The question: */
@@ -21,8 +21,10 @@ struct sch_placement {
 	const struct sch_plan *plan; /* of an array: the one that the task gives up; NULL: the first */
 	Mu__Start *start;
 	struct sch_demand demand; /* only where limits or quotas apply */
-	uint32_t reason;	  /* for the last three outcomes */
-	int64_t allowed_usec;	  /* for SCH_DEFERS: see sch__limit_guard_allows */
+	struct sch_tenant tenant;
+	const struct sch_job *waiter; /* for SCH_DEFERS: the job whose homes it would take; may be NULL */
+	uint32_t reason;	      /* for the last three outcomes */
+	int64_t allowed_usec;	      /* for SCH_DEFERS: see sch__limit_guard_allows */
 };
 
 enum sch_outcome {
@@ -38,9 +40,6 @@ enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, 
 /* The same on the first COUNT nodes of c->pick, which have room. The caller hides what is reserved of them. */
 enum sch_outcome sch__place_on_picks(struct sch_cycle *c, const struct sch_scope *scope,
 				     struct sch_placement *p, uint32_t count);
-/* As sch__blocks_too_much for the account of P, which has its nodes, with P on top. */
-bool sch__placement_blocks_too_much(struct sch_cycle *c, const struct sch_placement *p,
-				    enum sch_blockers jobs);
 /* For a trial: the cores and GPUs seem taken that reservations keep from a job that runs in RESV until END_USEC. */
 void sch__hide_reserved(struct sch_cycle *c, const struct sch_resv *resv, int64_t end_usec);
 

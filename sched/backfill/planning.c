@@ -394,7 +394,7 @@ static struct planning planning_of(struct sch_cycle *c, struct sch_queue *q, con
 				   const struct sch_request *request, const struct sch_resv *resv,
 				   struct sch_limit_needs *needs)
 {
-	struct sch_rights rights = sch__job_rights(c->st, c->ledger, job, q->part, NULL);
+	struct sch_rights rights = sch__job_rights(c->st, c->ledger, job, q->part);
 	struct planning p = {.c = c,
 			     .q = q,
 			     .job = job,

@@ -5,7 +5,7 @@
 
 #include "sched/backfill/idle_gpus.h"
 #include "sched/backfill/leaving.h"
-#include "sched/policy/borrowing.h"
+#include "sched/policy/homes.h"
 #include "sched/state/idle_brake.h"
 #include "sched/state/queue.h"
 
@@ -22,17 +22,17 @@ static void undo_repayment(void *arg)
 {
 	const struct repayment *repayment = arg;
 
-	sch__repay(repayment->ledger, repayment->load, repayment->taker, -1);
+	sch__ledger_hand_over(repayment->ledger, repayment->load, repayment->taker, -1);
 }
 
 void sch__repay_victim(struct sch_cycle *c, const struct sch_victim *v, const struct sch_job *by)
 {
-	if (!v->load->leaf && !v->load->home)
+	if (!v->load->leaf || !c->ledger->has_shares)
 		return;
 	bool may_stay_inside = v->reclaims && c->ledger->tree->is_nested;
-	const struct sch_quota_holder *taker = may_stay_inside ? sch__ledger_home(c->ledger, by) : NULL;
+	const struct sch_quota_holder *taker = may_stay_inside ? sch__ledger_leaf(c->ledger, by) : NULL;
 
-	sch__repay(c->ledger, v->load, taker, 1);
+	sch__ledger_hand_over(c->ledger, v->load, taker, 1);
 	sch__journal_add(&c->journal, undo_repayment, &(struct repayment){c->ledger, v->load, taker},
 			 sizeof(struct repayment));
 }
@@ -71,6 +71,20 @@ static int by_node(const void *a, const void *b)
 	return x->job->id < y->job->id ? -1 : 1;
 }
 
+static void make_leave(struct sch_cycle *c, struct sch_victim *v)
+{
+	sch__leaving_add(c, v);
+	for (uint32_t i = 0; c->ledger && i < v->held_count; i++) {
+		struct sch_tenant *tenant = sch__tenant_of(c->ledger->homes, v->held[i].job);
+
+		if (!tenant)
+			continue;
+		sch__homes_add(c->ledger->homes, tenant, false);
+		tenant->holder = NULL;
+		tenant->is_leaving = true;
+	}
+}
+
 bool sch__victims_preempt(struct sch_cycle *c, const struct sch_victims *victims, const struct sch_job *by)
 {
 	uint32_t i = 0;
@@ -90,7 +104,7 @@ bool sch__victims_preempt(struct sch_cycle *c, const struct sch_victims *victims
 		if (v->how == SCH_PREEMPT_SUSPEND)
 			sch__remove_victim(c, v, SCH_FROM_NODES);
 		else
-			sch__leaving_add(c, v);
+			make_leave(c, v);
 		sch__repay_victim(c, v, by);
 		sch__notes(c, v->job->id)->is_taken = true;
 	}

@@ -12,7 +12,7 @@ struct sch_victims {
 
 enum sch_preemption { SCH_NO_PREEMPTION, SCH_STARTED, SCH_CLAIMED, SCH_VICTIMS_LEFT };
 
-/* V, which is taken for BY, no longer counts in what its account has borrowed. This is recorded in the journal. */
+/* V, which is taken for BY, no longer counts against its account's share. This is recorded in the journal. */
 void sch__repay_victim(struct sch_cycle *c, const struct sch_victim *v, const struct sch_job *by);
 /* Call this after the trial, and then start the job BY or give it a claim. False if one log entry cannot hold all VICTIMS.
  * The slice is then full, and the next one must search for the rest. */

@@ -6,6 +6,7 @@
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
+#include "sched/backfill/promotion.h"
 #include "sched/backfill/quota_preview.h"
 #include "sched/backfill/resume.h"
 #include "sched/backfill/setup.h"
@@ -21,6 +22,7 @@ void sch__preview_open(struct sch_cycle *c, const struct sch_state *st, struct m
 	sch__charge_resuming_jobs(c);
 	sch__charge_all_claims(c);
 	sch__find_jobs_left_to_finish(c);
+	sch__promote_borrowers(c);
 	sch__list_suspended(c);
 	c->suspended.only_keep_cpus = true;
 }
@@ -59,13 +61,13 @@ static bool fits_beside_running(struct sch_cycle *c, const struct sch_queue *q, 
 
 static struct sch_preview preview_in(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
 {
-	struct sch_rights rights = sch__job_rights(c->st, c->ledger, job, q->part, NULL);
+	struct sch_rights rights = sch__job_rights(c->st, c->ledger, job, q->part);
 	struct sch_preview preview = {.reason = REASON_PartitionDown};
 
 	if (!sch__queue_is_open(q))
 		return preview;
 	if (c->ledger && !sch__rare(job)->resv_want)
-		preview = sch__preview_within_quota(c, job, q->part);
+		preview = sch__preview_within_quota(c, job, q->part, SCH_WITHIN_SHARE);
 	if (preview.start_usec)
 		return preview;
 	pass_jobs_ahead(c, q, job);

@@ -6,9 +6,9 @@
 #include "sched/backfill/kept_places.h"
 #include "sched/backfill/lower_jobs.h"
 #include "sched/backfill/memo.h"
-#include "sched/backfill/quota_order.h"
 #include "sched/backfill/quota_preview.h"
 #include "sched/backfill/visit.h"
+#include "sched/policy/homes.h"
 #include "sched/state/plan.h"
 
 /* The associations share so many looks at jobs that cannot start, and so many searches for victims that fail. */
@@ -16,8 +16,9 @@ enum { MISSES_SHARED = 2000, MISSES_EACH_MIN = 8 };
 enum { SEARCHES_SHARED = 250, SEARCHES_EACH_MIN = 2, SEARCHES_MAX = 500 };
 enum { CLAIMS_PER_ARRAY_MAX = 256 };
 
-/* The place in the list of one association. */
+/* The place in the list of one association in one partition. */
 struct cursor {
+	const struct sch_part *part;
 	const struct sch_job *job;
 	uint64_t prefix;	  /* of the association's keys */
 	struct mu_map_walk *rest; /* NULL until the first job has had its turn */
@@ -27,7 +28,7 @@ struct cursor {
 /* A binary heap, with the first job of the queue on top. */
 struct turns {
 	struct turn {
-		uint64_t key;
+		struct sch_rank rank; /* its tier and key */
 		struct cursor *cursor;
 	} * v;
 	size_t count;
@@ -60,20 +61,6 @@ static bool is_worth_a_search(struct sch_cycle *c, const struct sch_queue *q, co
 	       !sch__cycle_request(c, job, q->part)->reason;
 }
 
-/* False if the job does not have the standing of CANDIDATE with OPTION. */
-static bool find_rights(const struct candidate *candidate, const struct sch_part *part,
-			const struct sch_quota_option *option, struct sch_rights *ret)
-{
-	struct sch_cycle *c = candidate->c;
-
-	if (candidate->kind == SCH_IN_PLACE_OF_LOWER) {
-		*ret = sch__rights_in_place_of_lower(option, SCH_LOWER_JOBS);
-		return sch__fits_in_place_of_lower(c, candidate->job, part, option);
-	}
-	*ret = sch__job_rights(c->st, c->ledger, candidate->job, part, option);
-	return ret->standing.kind == candidate->kind;
-}
-
 static bool reclaim(struct candidate *candidate, struct sch_queue *q, const struct sch_rights *rights)
 {
 	if (is_worth_a_search(candidate->c, q, rights, candidate->job))
@@ -88,22 +75,13 @@ static bool try_option(struct candidate *candidate, struct sch_queue *q,
 	const struct sch_job *job = candidate->job;
 	struct sch_rights rights;
 	size_t trial = sch__begin_trial_for(c, job, !reclaims);
-	bool has_standing = find_rights(candidate, q->part, option, &rights);
+	bool has_standing = sch__rights_of_kind(c, job, q->part, option, candidate->kind, &rights);
 
 	sch__journal_rollback(&c->journal, trial);
 	if (!has_standing)
 		return false;
 	candidate->had_standing = true;
-	if (!reclaims)
-		return sch__serve_if_fits(c, q, &rights, job);
-	int64_t end = c->now_usec + sch__length(sch__job_limit_in(job, q->part));
-
-	if (sch__delays_quota_waiter(c, job, q->part, &option->load, end))
-		return false;
-	if (reclaim(candidate, q, &rights))
-		return true;
-	rights = sch__rights_in_place_of_lower(option, SCH_BORROWING_AND_LOWER_JOBS);
-	return candidate->kind == SCH_IN_PLACE_OF_LOWER && reclaim(candidate, q, &rights);
+	return reclaims ? reclaim(candidate, q, &rights) : sch__serve_if_fits(c, q, &rights, job);
 }
 
 /* Starts a task, or with RECLAIMS makes a further claim, in the first partition and type of GPU where that works. */
@@ -120,7 +98,7 @@ static bool try_each_option(struct candidate *candidate, bool reclaims)
 		if (candidate->kind == SCH_IN_PLACE_OF_LOWER &&
 		    !sch__has_lower_jobs(c, candidate->job, q->part))
 			continue;
-		size_t count = sch__ledger_options(c->ledger, candidate->job, q->part, option);
+		size_t count = sch__quota_options(c, candidate->job, q->part, option);
 
 		for (size_t k = 0; k < count; k++, c->steps++)
 			if (try_option(candidate, q, &option[k], reclaims))
@@ -165,25 +143,26 @@ static bool has_room(const struct sch_ledger *ledger, const struct sch_quota_hol
 	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, holder);
 
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
-		int64_t used = kind == SCH_IN_PLACE_OF_OWN ? holder->item[t].pinned : holder->item[t].used;
+		bool is_full = ledger->homes->of[holder->index].safe_runs[t] >= entry[t].quota;
 
-		if (sch__has_tres(holder->names, t) &&
-		    used < (kind == SCH_WITHIN_SHARE ? entry[t].share : entry[t].quota))
+		if (kind == SCH_WITHIN_SHARE)
+			is_full = holder->item[t].used >= entry[t].share;
+		if (sch__has_tres(holder->names, t) && (!is_full || ledger->tree->tres[t] == SCH_TRES_NODE))
 			return true;
 	}
 	return false;
 }
 
-/* Whether a job with HOME may have that KIND of standing. One that uses no TRES of its home counts further up. */
-static bool may_have_standing(const struct sch_ledger *ledger, const struct sch_quota_holder *home,
+/* Whether a job with LEAF may have that KIND of standing. One that uses no TRES of its leaf counts further up. */
+static bool may_have_standing(const struct sch_ledger *ledger, const struct sch_quota_holder *leaf,
 			      enum sch_standing_kind kind)
 {
 	if (kind == SCH_IN_PLACE_OF_LOWER)
-		return home->guarantees;
-	for (const struct sch_quota_holder *holder = home; holder->guarantees; holder = holder->parent) {
+		return leaf->guarantees;
+	for (const struct sch_quota_holder *holder = leaf; holder->guarantees; holder = holder->parent) {
 		bool counts = kind == SCH_WITHIN_PARENT_QUOTA
-				  ? holder != home
-				  : holder == home || holder->names & ~home->names;
+				  ? holder != leaf
+				  : holder == leaf || holder->names & ~leaf->names;
 
 		if (counts && has_room(ledger, holder, kind))
 			return true;
@@ -193,17 +172,15 @@ static bool may_have_standing(const struct sch_ledger *ledger, const struct sch_
 
 bool sch__may_go_first(struct sch_cycle *c, const struct sch_job *job)
 {
-	const struct sch_quota_holder *home = sch__ledger_home(c->ledger, job);
+	const struct sch_quota_holder *leaf = sch__ledger_leaf(c->ledger, job);
 	const struct sch_part *part[SCH_PARTS_PER_JOB];
 
 	for (uint32_t i = sch__partitions_by_tier(c->st, job, part); i-- > 0;)
 		if (sch__queue_is_open(sch__queue_of(c, part[i])) && sch__has_lower_jobs(c, job, part[i]) &&
 		    sch__best_rights(c, job, part[i]).goes_first)
 			return true;
-	return may_have_standing(c->ledger, home, SCH_WITHIN_OWN_QUOTA) ||
-	       may_have_standing(c->ledger, home, SCH_WITHIN_PARENT_QUOTA) ||
-	       (sch__refuses_to_borrow(c->st, job) &&
-		may_have_standing(c->ledger, home, SCH_IN_PLACE_OF_OWN));
+	return may_have_standing(c->ledger, leaf, SCH_WITHIN_OWN_QUOTA) ||
+	       may_have_standing(c->ledger, leaf, SCH_WITHIN_PARENT_QUOTA);
 }
 
 static void sift_down(struct turns *turns, size_t i)
@@ -211,47 +188,74 @@ static void sift_down(struct turns *turns, size_t i)
 	struct turn *v = turns->v, moving = v[i];
 
 	for (size_t child; (child = 2 * i + 1) < turns->count; i = child) {
-		if (child + 1 < turns->count && v[child + 1].key < v[child].key)
+		if (child + 1 < turns->count && sch__is_ahead(&v[child + 1].rank, &v[child].rank))
 			child++;
-		if (moving.key <= v[child].key)
+		if (!sch__is_ahead(&v[child].rank, &moving.rank))
 			break;
 		v[i] = v[child];
 	}
 	v[i] = moving;
 }
 
-/* The first job in JOBS of each association that may have that KIND of standing. */
-static struct turns first_turns(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind)
+/* Adds the first job in PART of each association that may have that KIND of standing. */
+static void add_cursors(struct sch_cycle *c, const struct sch_part *part, enum sch_standing_kind kind,
+			struct sch_list *cursors)
 {
-	struct turns turns = {
-	    .v = mu_arena_reserve(c->arena, c->st->accounts.assoc.count * sizeof(struct turn))};
 	uint8_t key[SCH_QUOTA_QUEUE_KEY] = {0};
 	size_t prefix = SCH_QUOTA_KEY_ASSOC;
 
-	for (const struct sch_job *job;
-	     turns.count < c->st->accounts.assoc.count && (job = sch__quota_next_queued(jobs, key, prefix));
+	for (const struct sch_job *job; (job = sch__quota_next_queued(&part->by_assoc, key, prefix));
 	     c->steps++, c->setup++) {
-		bool takes_part = may_have_standing(c->ledger, sch__ledger_home(c->ledger, job), kind);
-		struct cursor cursor = {job, .prefix = mu_get_be64(key)};
+		bool takes_part = may_have_standing(c->ledger, sch__ledger_leaf(c->ledger, job), kind);
+		struct cursor cursor = {part, job, .prefix = mu_get_be64(key)};
 
 		if (takes_part)
-			turns.v[turns.count++] =
-			    (struct turn){job->queue_key, mu_arena_dup(c->arena, &cursor, sizeof cursor)};
+			sch__list_add(c, cursors, mu_arena_dup(c->arena, &cursor, sizeof cursor));
 		prefix = takes_part ? SCH_QUOTA_KEY_ASSOC : SCH_QUOTA_KEY_ACCOUNT;
 	}
+}
+
+static struct turn turn_of(struct cursor *cursor)
+{
+	return (struct turn){{.key = cursor->job->queue_key, .tier = sch__tier(cursor->part)}, cursor};
+}
+
+static struct turns first_turns(struct sch_cycle *c, enum sch_standing_kind kind)
+{
+	struct sch_list cursors = {0};
+
+	for (const struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
+		if (sch__queue_is_open(q))
+			add_cursors(c, q->part, kind, &cursors);
+	struct turns turns = {mu_arena_reserve(c->arena, (cursors.count + 1) * sizeof(struct turn)),
+			      cursors.count};
+
+	for (size_t i = 0; i < turns.count; i++)
+		turns.v[i] = turn_of(cursors.v[i]);
 	for (size_t i = turns.count / 2; i-- > 0;)
 		sift_down(&turns, i);
 	return turns;
 }
 
-/* False if the association has no further job in JOBS. */
-static bool advance(struct sch_cycle *c, const struct mu_map *jobs, struct cursor *cursor)
+/* A job has one turn, in the first of its partitions that is open. */
+static bool has_turn_in(const struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
+{
+	const struct sch_part *own[SCH_PARTS_PER_JOB];
+	uint32_t count = sch__partitions_by_tier(c->st, job, own), first = 0;
+
+	while (first + 1 < count && !sch__queue_is_open(sch__queue_of(c, own[first])))
+		first++;
+	return own[first] == part;
+}
+
+/* False if the association has no further job in its partition. */
+static bool advance(struct sch_cycle *c, struct cursor *cursor)
 {
 	uint64_t prefix = 0;
 
 	if (!cursor->rest) {
 		cursor->rest = mu_arena_reserve(c->arena, sizeof(*cursor->rest));
-		mu_map_walk_from_u64(cursor->rest, jobs, cursor->prefix);
+		mu_map_walk_from_u64(cursor->rest, &cursor->part->by_assoc, cursor->prefix);
 		mu_map_walk_next_u64(cursor->rest, &prefix);
 	}
 	cursor->job = mu_map_walk_next_u64(cursor->rest, &prefix);
@@ -264,12 +268,16 @@ static size_t part_of(size_t shared, size_t among, size_t least)
 	return among && shared / among > least ? shared / among : least;
 }
 
-/* Serves JOB, and moves the cursor of the round. */
-static enum result take_turn(struct sch_cycle *c, const struct sch_job *job, enum sch_standing_kind kind,
+/* Serves the job of TURN, and moves the cursor of the round. */
+static enum result take_turn(struct sch_cycle *c, const struct turn *turn, enum sch_standing_kind kind,
 			     bool may_reclaim)
 {
 	struct sch_quota_cursor *at = &c->quota_cursor;
-	bool is_passed = kind == at->kind ? job->queue_key < at->key : kind < at->kind;
+	const struct sch_job *job = turn->cursor->job;
+
+	if (!has_turn_in(c, job, turn->cursor->part))
+		return MISSED;
+	bool is_passed = kind == at->kind ? sch__is_ahead(&turn->rank, &at->next) : kind < at->kind;
 	bool is_new = job->reason == REASON_None && job->eligible_usec > at->begun_usec;
 	enum reclaiming reclaiming = is_passed && !is_new ? SEARCHED_EARLIER : SEARCHES;
 	uint64_t budgeted = c->steps - c->setup;
@@ -282,15 +290,17 @@ static enum result take_turn(struct sch_cycle *c, const struct sch_job *job, enu
 		return sch__cycle_is_abandoned(c) ? INTERRUPTED : result;
 	}
 	at->kind = kind;
-	at->key = result == INTERRUPTED ? job->queue_key : job->queue_key + 1;
+	at->next = turn->rank;
+	if (result != INTERRUPTED)
+		at->next.key++;
 	return sch__cycle_exhausted(c) ? INTERRUPTED : result;
 }
 
-/* The jobs that are left in KEPT take their turns among JOBS. False if the slice has ended first. */
-static bool serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs, enum sch_standing_kind kind,
+/* The jobs that are left in KEPT take their turns, too. False if the slice has ended first. */
+static bool serve_in_queue_order(struct sch_cycle *c, enum sch_standing_kind kind,
 				 struct sch_kept_places *kept)
 {
-	struct turns turns = first_turns(c, jobs, kind);
+	struct turns turns = first_turns(c, kind);
 	size_t misses_each = part_of(MISSES_SHARED, turns.count, MISSES_EACH_MIN);
 	size_t searches_each = part_of(SEARCHES_SHARED, turns.count, SEARCHES_EACH_MIN), searches = 0;
 
@@ -298,9 +308,9 @@ static bool serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs,
 		struct turn *next = &turns.v[0];
 		struct cursor *cursor = next->cursor;
 
-		sch__keep_places(c, kept, next->key);
-		enum result result = take_turn(c, cursor->job, kind,
-					       cursor->searches < searches_each && searches < SEARCHES_MAX);
+		sch__keep_places(c, kept, next->rank.key);
+		enum result result =
+		    take_turn(c, next, kind, cursor->searches < searches_each && searches < SEARCHES_MAX);
 
 		if (result == INTERRUPTED)
 			return false;
@@ -310,8 +320,8 @@ static bool serve_in_queue_order(struct sch_cycle *c, const struct mu_map *jobs,
 			cursor->searches++;
 			searches++;
 		}
-		if (cursor->misses < misses_each && advance(c, jobs, cursor))
-			next->key = cursor->job->queue_key;
+		if (cursor->misses < misses_each && advance(c, cursor))
+			*next = turn_of(cursor);
 		else
 			*next = turns.v[--turns.count];
 		sift_down(&turns, 0);
@@ -329,27 +339,17 @@ static bool is_possible(const struct sch_cycle *c, enum sch_standing_kind kind)
 	return kind != SCH_WITHIN_SHARE || c->ledger->has_shares;
 }
 
-/* The index that has the jobs with that KIND of standing. */
-static const struct mu_map *jobs_with(const struct sch_cycle *c, enum sch_standing_kind kind)
-{
-	const Mu__Config *config = sch__conf(c->st);
-	bool refuses_by_default = config->has_job_requeue && !config->job_requeue;
-
-	if (kind == SCH_IN_PLACE_OF_OWN && !refuses_by_default)
-		return &c->ledger->tree->queued_pinned;
-	return &c->ledger->tree->queued;
-}
-
 /* ---- from slice to slice ---- */
 
-enum { WORD_KIND, WORD_KEY, WORD_BEGUN_USEC, WORD_BASIS };
+enum { WORD_KIND, WORD_TIER, WORD_KEY, WORD_BEGUN_USEC, WORD_BASIS };
 
 void sch__write_quota_cursor(const struct sch_cycle *c, Mu__Decided *decision)
 {
 	uint64_t *word = decision->seen + decision->n_seen;
 
 	word[WORD_KIND] = c->quota_cursor.kind;
-	word[WORD_KEY] = c->quota_cursor.key;
+	word[WORD_TIER] = c->quota_cursor.next.tier;
+	word[WORD_KEY] = c->quota_cursor.next.key;
 	word[WORD_BEGUN_USEC] = (uint64_t)c->quota_cursor.begun_usec;
 	word[WORD_BASIS] = decision->basis;
 	decision->n_seen += SCH_QUOTA_CURSOR_WORDS;
@@ -358,7 +358,7 @@ void sch__write_quota_cursor(const struct sch_cycle *c, Mu__Decided *decision)
 static struct sch_quota_cursor read_cursor(const struct sch_cycle *c)
 {
 	const Mu__ClusterRow *cluster = c->st->cluster;
-	struct sch_quota_cursor new_round = {.begun_usec = c->now_usec};
+	struct sch_quota_cursor new_round = {.next.tier = UINT32_MAX, .begun_usec = c->now_usec};
 
 	if (cluster->n_seen != c->queue_count + SCH_QUOTA_CURSOR_WORDS)
 		return new_round;
@@ -367,7 +367,8 @@ static struct sch_quota_cursor read_cursor(const struct sch_cycle *c)
 
 	if (!word[WORD_BEGUN_USEC] || (word[WORD_KIND] >= SCH_BEYOND_QUOTA && has_changes))
 		return new_round;
-	return (struct sch_quota_cursor){(enum sch_standing_kind)word[WORD_KIND], word[WORD_KEY],
+	return (struct sch_quota_cursor){(enum sch_standing_kind)word[WORD_KIND],
+					 {.key = word[WORD_KEY], .tier = (uint32_t)word[WORD_TIER]},
 					 (int64_t)word[WORD_BEGUN_USEC]};
 }
 
@@ -388,7 +389,7 @@ bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news)
 		return true;
 	}
 	for (enum sch_standing_kind kind = SCH_WITHIN_OWN_QUOTA; kind < SCH_BEYOND_QUOTA; kind++)
-		if (is_possible(c, kind) && !serve_in_queue_order(c, jobs_with(c, kind), kind, &kept))
+		if (is_possible(c, kind) && !serve_in_queue_order(c, kind, &kept))
 			return false;
 	if (c->decision.preemptions.count) {
 		c->quota_cursor = (struct sch_quota_cursor){0};

@@ -1,7 +1,7 @@
-/* sched/backfill/quota_first.h: the jobs within a quota go before the queue.
+/* sched/backfill/quota_first.h: the jobs that fit on their homes go before the queue.
  *
  * They start and preempt in the usual way (visit.h), with other rights (rights.h). They go by their standing, and then in
- * the order of the queue. Only accounts with room are looked at, through the state's index of pending jobs by association.
+ * the order of the queue, with its tiers. Only accounts with room are looked at, through the state's index of pending jobs by association.
  * Whatever does not start here is an ordinary job in the queue.
  *
  * One *round* over those jobs can take several slices. Each slice offers the idle resources to all of them again, but looks for
@@ -19,7 +19,7 @@ bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news);
 bool sch__may_go_first(struct sch_cycle *c, const struct sch_job *job);
 
 /* The cursor follows the places of the queues in Decided.seen, because every feature version hands that list on. */
-enum { SCH_QUOTA_CURSOR_WORDS = 4 };
+enum { SCH_QUOTA_CURSOR_WORDS = 5 };
 void sch__write_quota_cursor(const struct sch_cycle *c, Mu__Decided *decision);
 
 #endif

@@ -87,6 +87,7 @@ void sch__refusal_init(const struct sch_state *st, const struct sch_job *job, co
 	struct sch_scope scope = {sch__best_rights(c, sch__het_leader(st, job), part),
 				  .nodes = sch__nodes_open_to(c, job, &open)};
 
+	scope.rights.homes = NULL; /* It may borrow the nodes that are not its homes. */
 	ret->p = (struct sch_placement){.job = job, .request = sch__cycle_request(c, job, part)};
 	if (!ret->p.request->reason && !job->het_count && sch__queue_is_open(sch__queue_of(c, part))) {
 		size_t trial = sch__begin_trial_for(c, job, true);

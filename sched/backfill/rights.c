@@ -10,23 +10,28 @@ bool sch__preempts_in(const struct sch_state *st, const struct sch_job *job, con
 	return sch__first_part(st, job) == part || !job->het_count;
 }
 
+struct sch_rights sch__quota_rights(struct sch_job_standing standing, const struct sch_quota_option *option)
+{
+	struct sch_rights rights = {.goes_first = true,
+				    .plans = SCH_SEE_CLAIMS,
+				    .victims = SCH_BORROWING_JOBS,
+				    .standing = standing,
+				    .nodes = option->nodes};
+
+	if (standing.kind == SCH_IN_PLACE_OF_LOWER)
+		rights.victims = SCH_BORROWING_AND_LOWER_JOBS;
+	if (standing.kind != SCH_WITHIN_SHARE)
+		rights.homes = standing.holder;
+	return rights;
+}
+
 struct sch_rights sch__job_rights(const struct sch_state *st, struct sch_ledger *ledger,
-				  const struct sch_job *job, const struct sch_part *part,
-				  const struct sch_quota_option *option)
+				  const struct sch_job *job, const struct sch_part *part)
 {
 	struct sch_rights rights = {.plans = SCH_SEE_UNLESS_OUTRANKED, .standing.kind = SCH_BEYOND_QUOTA};
 
-	if (option)
-		rights.standing = sch__ledger_standing(ledger, &option->load);
-	else if (ledger && st->config.preempt_by != SCH_BY_NOTHING)
-		rights.standing.holder = sch__ledger_home(ledger, job);
-	if (option && rights.standing.kind != SCH_BEYOND_QUOTA) {
-		rights.goes_first = true;
-		rights.plans = SCH_SEE_CLAIMS;
-		rights.victims = SCH_BORROWING_JOBS;
-		rights.nodes = option->nodes;
-		return rights;
-	}
+	if (ledger && st->config.preempt_by != SCH_BY_NOTHING)
+		rights.standing.holder = sch__ledger_leaf(ledger, job);
 	/* A job that no cycle has seen takes its place in the queue, also before jobs of equal priority. */
 	if (job->reason == REASON_None && !job->plan_start_usec)
 		rights.plans = SCH_SEE_AHEAD;

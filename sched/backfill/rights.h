@@ -23,21 +23,22 @@ struct sch_rights {
 	bool goes_first; /* it is served before the queue */
 	enum sch_plans_seen plans;
 	enum sch_victim_kind victims;
-	struct sch_job_standing standing; /* bounds what it takes from each account; see sch__overdraft */
+	struct sch_job_standing standing; /* bounds whom it takes; see sch__may_take */
 	const struct mu_bits *nodes;	  /* the only ones on which it has these rights; NULL: any */
-	const struct mu_bits *among;	  /* the same, but only for one try; see own_nodes.h */
-	bool takes_held_nodes;		  /* it reclaims only jobs that have passed it; see held_nodes.h */
+	const struct sch_quota_holder
+	    *homes;	       /* it has to be safe on the homes of this holder; NULL: it may borrow */
+	bool takes_held_nodes; /* it reclaims only jobs that have passed it; see held_nodes.h */
 };
 
 /* Of a job that starts on its claim, or resumes after a fault. */
 #define SCH_RIGHTS_OF_PROMISE \
 	((struct sch_rights){.goes_first = true, .plans = SCH_SEE_CLAIMS, .standing.kind = SCH_BEYOND_QUOTA})
 
-/* The rights of JOB in PART if it counts under the quotas as in OPTION. With NULL, those that it has at its place in the
- * queue. LEDGER is NULL without quotas. */
+/* The rights that JOB has at its place in the queue of PART. LEDGER is NULL without quotas. */
 struct sch_rights sch__job_rights(const struct sch_state *st, struct sch_ledger *ledger,
-				  const struct sch_job *job, const struct sch_part *part,
-				  const struct sch_quota_option *option);
+				  const struct sch_job *job, const struct sch_part *part);
+/* Those of a job with STANDING, which is not the last, if it counts under the quotas as in OPTION. */
+struct sch_rights sch__quota_rights(struct sch_job_standing standing, const struct sch_quota_option *option);
 /* Whether PreemptType lets JOB cancel or requeue others in PART. It may suspend them in any. */
 bool sch__preempts_in(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part);
 /* The view of JOB with RIGHTS, in PART and RESV. */

@@ -6,6 +6,7 @@
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/shortcut_totals.h"
+#include "sched/policy/homes.h"
 #include "sched/state/plan.h"
 
 static void open_queues(struct sch_cycle *c)
@@ -36,6 +37,8 @@ void sch__cycle_open(struct sch_cycle *c, const struct sch_state *st, uint32_t b
 	c->pick = mu_arena_reserve(arena, (st->node_count + 1) * sizeof(c->pick[0]));
 	c->choices = mu_arena_reserve(arena, (st->resvs.count + 1) * sizeof(void *));
 	c->ledger = sch__ledger_open(st, arena);
+	if (c->ledger)
+		sch__homes_open(c->ledger);
 	c->has_idle_victims = sch__has_idle_victims(st, false);
 	sch__limit_guard_open(c);
 	open_queues(c);
@@ -50,6 +53,7 @@ void sch__cycle_close(struct sch_cycle *c)
 	sch__limit_guard_done(c);
 	mu_bits_free(&c->available);
 	mu_bits_free(&c->held_for_suspended);
+	mu_bits_free(&c->home_nodes);
 	mu_bits_free(&c->awaited);
 	mu_bits_free(&c->named);
 	mu_map_clear(&c->suspended.jobs);

@@ -5,7 +5,6 @@
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/plan_bounds.h"
-#include "sched/backfill/quota_order.h"
 #include "sched/backfill/shortcut_failures.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/job/preempt.h"
@@ -352,14 +351,11 @@ bool sch__may_have_free_nodes(struct sch_cycle *c, struct sch_queue *q, const st
 	       sch__may_fit_now(c, q, job, cached_minimum(c, q, job->shape), shortest_length_usec(q, job));
 }
 
-bool sch__may_start_within_quota(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
-				 const struct sch_job *job)
+bool sch__may_start_within_quota(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
 {
 	if (!sch__takes_shortcuts(c->st) || sch__rare(job)->resv_want || sch__resume_is_expediting(job) ||
 	    sch__resv_index(c->st)->has_active_magnetic)
 		return true;
-	if (rights->victims && sch__must_yield_quota(c, job, q->part))
-		return false;
 	const struct sch_minimum *least = cached_minimum(c, q, job->shape);
 
 	return covers(&class_of(c, q, sch__size_class(least))->now, least);
@@ -413,7 +409,7 @@ static struct known_kind *known_kind(struct sch_cycle *c, struct sch_queue *q, c
 	const struct sch_shape *shape = job->shape;
 	bool goes_by_gpus = shape->node_gpus && shape->ask_count == 1 && !shape->exclusive;
 	struct job_kind kind = {.qos = job->qos,
-				.has_quota = c->ledger && sch__ledger_home(c->ledger, job)->guarantees};
+				.has_quota = c->ledger && sch__ledger_leaf(c->ledger, job)->guarantees};
 
 	if (goes_by_gpus) {
 		kind.node_gpus = shape->node_gpus;
@@ -460,7 +456,7 @@ bool sch__totals_rule_out(struct sch_cycle *c, struct sch_queue *q, const struct
 		return false;
 	int64_t length_usec = shortest_length_usec(q, job);
 
-	return kind_lacks_room(c, q, job, length_usec) || sch__must_yield_quota(c, job, q->part) ||
+	return kind_lacks_room(c, q, job, length_usec) ||
 	       !may_find_room(c, q, job, cached_minimum(c, q, job->shape), length_usec);
 }
 

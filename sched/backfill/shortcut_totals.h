@@ -20,9 +20,8 @@ bool sch__may_preempt(struct sch_cycle *c, struct sch_queue *q, const struct sch
 /* The nodes on which it could make room for REQUEST; NULL: any. Do not call this in a trial. */
 const struct mu_bits *sch__room_without(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 					enum sch_victim_kind victims, const struct sch_request *request);
-/* False if JOB, which goes first by RIGHTS, finds no free nodes in Q, or must leave its quota to a job ahead. */
-bool sch__may_start_within_quota(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
-				 const struct sch_job *job);
+/* False if JOB, which goes first, finds no free nodes in Q. */
+bool sch__may_start_within_quota(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
 
 /* False if JOB, the head of Q, would find no nodes now even without the plans behind it. */
 bool sch__may_have_free_nodes(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);

@@ -8,6 +8,7 @@
 #include "sched/backfill/memo.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/borrowing.h"
+#include "sched/policy/homes.h"
 #include "sched/state/account.h"
 #include "sched/state/checkpoint.h"
 #include "sched/state/het_lookup.h"
@@ -19,9 +20,7 @@
 /* A job without GPUs counts with its share of the node's GPUs, or on a node without any, with an eighth for each CPU. */
 enum { GPU_SIZE = 1024, CPU_SIZE = GPU_SIZE / 8 };
 
-/* To find the borrowing jobs, a slice also counts the nodes of each account. */
-enum { STEPS_PER_BORROWER = 5, STEPS_PER_LOWER_JOB = 2 };
-enum { STEPS_PER_CREDIT = 3 };
+enum { STEPS_PER_CANDIDATE = 2, STEPS_PER_CREDIT = 3 };
 
 /* ---- one candidate ---- */
 
@@ -107,6 +106,19 @@ static void set_on_nodes(struct sch_cycle *c, const struct sch_victim *v, bool i
 	}
 }
 
+/* A suspended job keeps its homes. */
+static void set_on_homes(struct sch_cycle *c, const struct sch_victim *v, bool is_removed)
+{
+	for (uint32_t i = 0; c->ledger && v->how != SCH_PREEMPT_SUSPEND && i < v->held_count; i++) {
+		if (i && v->held[i - 1].job == v->held[i].job)
+			continue;
+		struct sch_tenant *tenant = sch__tenant_of(c->ledger->homes, v->held[i].job);
+
+		if (tenant)
+			sch__homes_add(c->ledger->homes, tenant, !is_removed);
+	}
+}
+
 static void set_under_limits(struct sch_cycle *c, const struct sch_victim *v, bool is_removed)
 {
 	for (uint32_t i = 0; i < v->held_count; i++) {
@@ -139,8 +151,10 @@ void sch__remove_victim_again(struct sch_cycle *c, struct sch_victim *v, enum sc
 {
 	if (v->removal == removal)
 		return;
-	if (removal == SCH_NOT_REMOVED || v->removal == SCH_NOT_REMOVED)
+	if (removal == SCH_NOT_REMOVED || v->removal == SCH_NOT_REMOVED) {
 		set_on_nodes(c, v, removal != SCH_NOT_REMOVED);
+		set_on_homes(c, v, removal != SCH_NOT_REMOVED);
+	}
 	if (removal == SCH_FROM_NODES_AND_LIMITS || v->removal == SCH_FROM_NODES_AND_LIMITS)
 		set_under_limits(c, v, removal == SCH_FROM_NODES_AND_LIMITS);
 	v->removal = removal;
@@ -166,21 +180,20 @@ static struct terms preemption_terms(const struct sch_state *st, const struct sc
 	return (struct terms){how, rank, .grace_usec = sch__preempt_grace_sec(st, running) * SCH_USEC};
 }
 
-/* By tier, QOS priority and nice value. Last come the jobs that earlier reclaims protect. */
+/* By tier, QOS priority and nice value. */
 static struct terms reclaim_terms(const struct sch_cycle *c, const struct sch_job *running)
 {
-	enum { NICE_BITS = 15, QOS_BITS = 32, TIER_BITS = 16, NICE_MAX = (1 << (NICE_BITS - 1)) - 1 };
+	enum { NICE_BITS = 15, QOS_BITS = 32, NICE_MAX = (1 << (NICE_BITS - 1)) - 1 };
 	const struct sch_part *part = sch__part(c->st, sch__text(running->partition));
 	const struct sch_qos *qos = sch__qos(c->st, sch__text(running->qos));
 	struct sch_reclaim_terms terms = sch__reclaim_terms(c->st, running);
 	int32_t nice = running->spec->nice;
-	uint64_t rank = terms.goes_last_until_usec > c->now_usec;
+	uint64_t rank = part ? (uint16_t)sch__tier(part) : 0;
 
 	if (!sch__may_be_preempted(running))
 		return (struct terms){SCH_PREEMPT_OFF};
 	if (nice > NICE_MAX || nice < -NICE_MAX)
 		nice = nice > 0 ? NICE_MAX : -NICE_MAX;
-	rank = rank << TIER_BITS | (part ? (uint16_t)sch__tier(part) : 0);
 	rank = rank << QOS_BITS | (qos ? qos->row->priority : 0);
 	rank = rank << NICE_BITS | (uint64_t)(NICE_MAX - nice);
 	return (struct terms){SCH_PREEMPT_REQUEUE, rank, terms.grace_usec,
@@ -255,8 +268,13 @@ static void find_loss(struct sch_cycle *c, struct sch_victim *v, uint32_t nodes)
 		if (m && m->state == JOB_RUNNING)
 			sch__victim_add_allocs(v, m);
 	}
+	int64_t protection_usec =
+	    v->reclaims && lost_usec ? sch__reclaim_terms(c->st, v->job).protection_usec : 0;
+
 	/* Among jobs that have just started, the size still decides. */
-	v->work = v->size * (uint64_t)(lost_usec > SCH_USEC ? lost_usec / SCH_USEC : 1);
+	v->lost_sec = lost_usec > SCH_USEC ? lost_usec / SCH_USEC : 1;
+	v->work = v->size * (uint64_t)(v->lost_sec + protection_usec / SCH_USEC);
+	v->unsaved_since_usec -= protection_usec;
 	c->steps += v->held_count;
 }
 
@@ -282,17 +300,51 @@ static void add_up_nodes(struct sch_victim_list *list)
 	}
 }
 
-bool sch__is_above_quota(const struct sch_ledger *ledger, const struct sch_quota_load *load)
+static const struct sch_quota_load *load_of_run(struct sch_cycle *c, const struct sch_job *job)
 {
-	if (load->pinned)
-		return false;
-	if (!load->leaf)
-		return load->home && (!load->home->guarantees || load->gpu_parts);
-	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		if (sch__has_tres(load->leaf->names & load->uses, t) &&
-		    load->leaf->item[t].used > sch__ledger_at(ledger, load->leaf)[t].quota)
+	static const struct sch_quota_load none;
+
+	if (!c->ledger)
+		return &none;
+	if (!job->het_count)
+		return job->run->holding ? &job->run->holding->load : &none;
+	struct sch_quota_load *load = mu_arena_reserve(c->arena, sizeof(*load));
+
+	sch__running_load(c->ledger, job, load);
+	return load;
+}
+
+/* Whether a quota promises the running JOB anything. */
+static bool has_quota(const struct sch_cycle *c, const struct sch_job *job)
+{
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct sch_tenant *tenant =
+		    sch__tenant_of(c->ledger->homes, sch__het_part(c->st, job, k));
+
+		if (tenant && tenant->leaf->guarantees)
 			return true;
-	return !load->leaf->guarantees;
+	}
+	return false;
+}
+
+bool sch__may_take(const struct sch_cycle *c, const struct sch_rights *rights, const struct sch_victim *v)
+{
+	const struct sch_quota_holder *taker = rights->standing.holder;
+
+	if (v->is_idle || !c->ledger || !has_quota(c, v->job))
+		return true;
+	bool is_teammate = sch__ledger_leaf(c->ledger, v->job) == taker;
+
+	if (is_teammate && !v->reclaims) /* PreemptType acts freely within an account. */
+		return true;
+	if (sch__is_safe_from(c->ledger->homes, v->job, rights->takes_held_nodes ? NULL : taker))
+		return false;
+	if (rights->homes || !c->ledger->has_shares)
+		return true;
+	/* What it took of a share would be reclaimed at once, again and again. */
+	if (rights->standing.kind == SCH_WITHIN_SHARE && (is_teammate || !v->load->leaf))
+		return false;
+	return sch__is_above_share(c->ledger, v->load, taker);
 }
 
 /* False if PreemptType rules RUNNING out by its QOS alone. */
@@ -311,8 +363,7 @@ static void find_candidates(struct sch_cycle *c, const struct sch_job *job, cons
 	list->v = mu_arena_reserve(c->arena, (c->st->running.count + 1) * sizeof(list->v[0]));
 	list->by_node = mu_arena_alloc(c->arena, (c->st->node_count + 1) * sizeof(*list->by_node));
 	mu_map_walk_from_u64(&walk, &c->st->running, 0);
-	c->steps +=
-	    c->st->running.count * (kind == SCH_BORROWING_JOBS ? STEPS_PER_BORROWER : STEPS_PER_LOWER_JOB);
+	c->steps += c->st->running.count * STEPS_PER_CANDIDATE;
 	if (sch__cycle_is_abandoned(c))
 		return;
 	for (struct sch_job *running; (running = mu_map_walk_next_u64(&walk, &end));) {
@@ -324,12 +375,12 @@ static void find_candidates(struct sch_cycle *c, const struct sch_job *job, cons
 			continue;
 		if (!reclaims && !is_idle && !may_be_lower(c, running, qos))
 			continue;
-		const struct sch_quota_load *load = sch__load_of_run(c->ledger, running);
-
-		if (reclaims && !sch__is_above_quota(c->ledger, load) && !sch__may_be_moved(c->ledger, load))
+		if (reclaims && !sch__is_borrowing(c->ledger->homes, running))
 			continue;
-		*v = (struct sch_victim){
-		    .job = running, .is_idle = is_idle, .reclaims = reclaims, .load = load};
+		*v = (struct sch_victim){.job = running,
+					 .is_idle = is_idle,
+					 .reclaims = reclaims,
+					 .load = load_of_run(c, running)};
 		uint32_t nodes = find_terms(c, job, part, v);
 
 		if (!nodes)
@@ -388,14 +439,14 @@ static struct sch_victim_list *plain_list(struct sch_cycle *c, const struct sch_
 }
 
 bool sch__yields_beside_borrowers(const struct sch_cycle *c, const struct sch_victim *v,
-				  const struct sch_quota_holder *home)
+				  const struct sch_quota_holder *leaf)
 {
 	/* An idle job is in the list of borrowing jobs. A suspended one would keep its GPUs and its part of the quota. */
 	if (v->is_idle || v->how == SCH_PREEMPT_SUSPEND)
 		return false;
-	if (v->load->leaf && v->load->leaf->guarantees)
-		return v->load->leaf == home;
-	return (v->load->home && v->load->home->guarantees) || !sch__is_above_quota(c->ledger, v->load);
+	if (sch__is_borrowing(c->ledger->homes, v->job))
+		return false;
+	return !has_quota(c, v->job) || sch__ledger_leaf(c->ledger, v->job) == leaf;
 }
 
 static struct sch_victim *add_copy(struct sch_victim_list *list, const struct sch_victim *v)
@@ -413,21 +464,21 @@ static struct sch_victim_list *merged_list(struct sch_cycle *c, const struct sch
 					   const struct sch_part *part)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map listed = {0};
-	const struct sch_quota_holder *home = sch__ledger_home(c->ledger, job);
+	const struct sch_quota_holder *leaf = sch__ledger_leaf(c->ledger, job);
 	const struct sch_victim_list *lower = plain_list(c, job, part, SCH_LOWER_JOBS);
 	struct sch_victim_list *borrowing = plain_list(c, job, part, SCH_BORROWING_JOBS);
 
 	if (!lower)
 		return borrowing;
 	struct sch_victim_list *list =
-	    SCH_MEMO(c, struct sch_victim_list, SCH_ASK_MERGED_CANDIDATES, (uintptr_t)lower, home->index);
+	    SCH_MEMO(c, struct sch_victim_list, SCH_ASK_MERGED_CANDIDATES, (uintptr_t)lower, leaf->index);
 
 	if (list->v)
 		return list;
 	list->v = mu_arena_reserve(c->arena, (lower->count + borrowing->count) * sizeof(list->v[0]));
 	list->by_node = mu_arena_alloc(c->arena, (c->st->node_count + 1) * sizeof(*list->by_node));
 	for (const struct sch_victim *v = lower->v; v < lower->v + lower->count; v++) {
-		if (!sch__yields_beside_borrowers(c, v, home))
+		if (!sch__yields_beside_borrowers(c, v, leaf))
 			continue;
 		add_copy(list, v)->rank = reclaim_terms(c, v->job).rank + 1; /* as in terms_of */
 		mu_map_put_u64(&listed, v->job->id, list);
@@ -505,7 +556,6 @@ static struct keyed_victim with_key(struct sch_victim *v, enum sch_victim_order 
 	    [SCH_BY_AGE] = {v->rank, ~(uint64_t)v->unsaved_since_usec},
 	    [SCH_BY_NODE_WORK] = {v->rank, v->node_work, v->work},
 	    [SCH_BY_PRIORITY] = {v->rank},
-	    [SCH_BY_SIZE] = {v->size, v->rank, v->work},
 	};
 	uint64_t priority = order == SCH_BY_START ? 0 : job->priority;
 	/* The ID of a task says nothing about when it was submitted. */

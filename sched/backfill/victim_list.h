@@ -1,6 +1,6 @@
 /* sched/backfill/victim_list.h: the running jobs that may be preempted, and what each would lose.
  *
- * A list depends only on the state. What the accounts have borrowed further bounds each search (victims.h). See
+ * A list depends only on the state and the homes. sch__may_take further bounds each search. See
  * sched/job/preempt.h for who may preempt whom by PreemptType. */
 #ifndef SCHED_BACKFILL_VICTIM_LIST_H
 #define SCHED_BACKFILL_VICTIM_LIST_H
@@ -30,19 +30,19 @@ struct sch_victim {
 	bool reclaims;
 	bool is_idle; /* see idle_gpus.h */
 	int64_t grace_usec;
-	int64_t not_before_usec; /* of a reclaim: when its protection is over; 0: it is */
-	int64_t limit_usec;	 /* when it would end by itself */
-	int64_t gone_usec;	 /* when it would have left: after its grace time, or at that limit */
-	int64_t unsaved_since_usec;
+	int64_t not_before_usec;    /* of a reclaim: when its protection is over; 0: it is */
+	int64_t limit_usec;	    /* when it would end by itself */
+	int64_t gone_usec;	    /* when it would have left: after its grace time, or at that limit */
+	int64_t unsaved_since_usec; /* earlier by the protection that earlier reclaims give it */
+	int64_t lost_sec;
 	uint64_t size;	    /* in parts of a GPU */
-	uint64_t work;	    /* SIZE times the seconds that it would lose */
+	uint64_t work;	    /* SIZE times LOST_SEC and that protection */
 	uint64_t node_work; /* of all candidates on one of its nodes; the least such sum */
 	enum sch_removal removal;
 	bool is_off_claim;	 /* it is chosen for a limit, license or block, and not for its nodes */
-	bool is_beyond_borrowed; /* it is chosen for a spare node of its account, or for held nodes */
+	bool is_beyond_borrowed; /* it is reclaimed for a job that gets no homes */
 	/* For victims.c: the last trial, attempt, reduction and search that marked it, by sch_victim_list.marks. */
 	uint32_t wanted_in, excluded_in, needed_in, removed_in;
-	int64_t overdraft;		   /* if it alone were taken; see sch__overdraft */
 	const struct sch_quota_load *load; /* of a candidate; has no leaf if quotas do not apply */
 };
 
@@ -51,8 +51,7 @@ enum sch_victim_order {
 	SCH_BY_AGE, /* which is the work for each resource that becomes free */
 	SCH_BY_NODE_WORK,
 	SCH_BY_PRIORITY, /* strict_order */
-	SCH_BY_START,	 /* youngest_first; this and the next do not begin with the rank */
-	SCH_BY_SIZE,
+	SCH_BY_START,	 /* youngest_first; this does not begin with the rank */
 	SCH_VICTIM_ORDERS
 };
 
@@ -91,12 +90,12 @@ static inline bool sch__equally_useful(const struct sch_victim_list *list, const
  * within its quota also claims the nodes of jobs that are leaving. */
 struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
 					 const struct sch_part *part, enum sch_victim_kind kind);
-/* Whether V, which is one of SCH_LOWER_JOBS, is also among the SCH_BORROWING_AND_LOWER_JOBS of a job with HOME, as a lower
- * job. With a HOME of NULL, whether it is for all accounts. */
+/* Whether V, which is one of SCH_LOWER_JOBS, is also among the SCH_BORROWING_AND_LOWER_JOBS of a job of LEAF, as a lower
+ * job. With a LEAF of NULL, whether it is for all accounts. */
 bool sch__yields_beside_borrowers(const struct sch_cycle *c, const struct sch_victim *v,
-				  const struct sch_quota_holder *home);
-/* Whether the own account of the job with LOAD may have borrowed anything that it holds, in the state. */
-bool sch__is_above_quota(const struct sch_ledger *ledger, const struct sch_quota_load *load);
+				  const struct sch_quota_holder *leaf);
+/* Whether the quotas let a job with RIGHTS take V, beside the victims that it has so far (sch__repay_victim). */
+bool sch__may_take(const struct sch_cycle *c, const struct sch_rights *rights, const struct sch_victim *v);
 /* False if PreemptType lets no job in PART preempt. */
 bool sch__may_have_lower_jobs(const struct sch_state *st, const struct sch_part *part);
 /* The nodes of the candidates of LIST, which may be NULL, and of the jobs that are exempt from preemption for a while. */

@@ -7,7 +7,6 @@
 #include "sched/backfill/memo.h"
 #include "sched/backfill/observer.h"
 #include "sched/job/preempt.h"
-#include "sched/policy/borrowing.h"
 #include "sched/state/plan.h"
 
 enum {
@@ -15,7 +14,8 @@ enum {
 	ITEMS_PER_STEP = 16,
 	FEW_VICTIMS = 8, /* with more, it pays to find the indispensable ones first */
 	SMALL_PART = 16, /* of a list: sorting it costs less than a pass over the whole list */
-	SCRATCH_ARRAYS = 5
+	SCRATCH_ARRAYS = 5,
+	WAIT_PER_LOSS = 10 /* see sch__has_passed */
 };
 
 struct victim_set {
@@ -25,7 +25,6 @@ struct victim_set {
 
 /* Compared field by field. */
 struct cost {
-	int64_t overdraft;
 	uint64_t rank;	     /* the highest among the victims */
 	uint64_t work;	     /* of the victims of that rank */
 	uint64_t lower_work; /* of the others */
@@ -36,7 +35,6 @@ struct search {
 	struct sch_cycle *c;
 	const struct sch_victim_search *question;
 	struct sch_victim_list *list;
-	enum sch_removal removal;
 	uint32_t id;		    /* see sch_victim_tag.useful_in */
 	struct mu_bits allowed;	    /* the nodes on which the job may start at all */
 	struct mu_bits free;	    /* of those, the ones that have room without further victims */
@@ -45,22 +43,17 @@ struct search {
 	struct victim_set removed;
 	struct victim_set best; /* empty until there is a result */
 	struct cost best_cost;
-	bool may_overdraw;
-	bool has_met_quota; /* a job or a result was rejected for what its account has borrowed */
 	struct sch_victim **order, **trial; /* scratch */
 	uint64_t until_steps;
 };
 
 /* ---- as if they were gone ---- */
 
-/* Whether V would only be moved aside. It needs its limits and licenses again at once. */
-static bool is_only_moved(const struct search *s, const struct sch_victim *v)
+/* A job reclaims from its own account only nodes. The victim is ahead of it for the account's limits and licenses. */
+static bool keeps_limits(const struct search *s, const struct sch_victim *v)
 {
-	const struct sch_job_standing *standing = &s->question->scope->rights.standing;
-
-	if (!v->overdraft || standing->kind != SCH_WITHIN_OWN_QUOTA)
-		return false;
-	return v->load->leaf == standing->holder || !sch__is_above_quota(s->c->ledger, v->load);
+	return v->reclaims && sch__ledger_leaf(s->c->ledger, v->job) ==
+				  sch__ledger_leaf(s->c->ledger, s->question->who->job);
 }
 
 /* Removes SET at least that far, and puts all others back. The caller must not have begun a further trial, unless this
@@ -76,7 +69,7 @@ static void remove_exactly(struct search *s, struct victim_set set, enum sch_rem
 			sch__remove_victim_again(s->c, s->removed.v[i], SCH_NOT_REMOVED);
 	for (uint32_t i = 0; i < set.count; i++) {
 		struct sch_victim *v = set.v[i];
-		enum sch_removal extent = is_only_moved(s, v) ? SCH_FROM_NODES : removal;
+		enum sch_removal extent = keeps_limits(s, v) ? SCH_FROM_NODES : removal;
 
 		if (v->removed_in != s->id)
 			sch__remove_victim(s->c, v, extent);
@@ -154,99 +147,35 @@ static bool suffices(struct search *s, struct victim_set set, const struct mu_bi
 	return true;
 }
 
-/* ---- what the accounts have borrowed ---- */
+/* ---- shares ---- */
 
-/* By GPUs, then CPUs, then memory. */
-static bool is_smaller(const struct sch_state *st, const struct sch_amounts *a, const struct sch_amounts *b)
-{
-	if (a->gpus != b->gpus)
-		return a->gpus < b->gpus;
-	if (a->cpus != b->cpus)
-		return a->cpus < b->cpus;
-	return st->config.memory && a->mem_mib < b->mem_mib;
-}
-
-/* Whether the waiting job may move V, a job of its own account, aside. That helps only if V fits where the job does not.
- * Otherwise each task of an array would replace the one before it. */
-static bool is_worth_moving(const struct search *s, const struct sch_victim *v)
-{
-	const struct sch_minimum *least = &s->question->who->request->least;
-
-	for (const struct sch_held *held = v->held; held < v->held + v->held_count; held++) {
-		struct sch_amounts amounts = sch__alloc_amounts(held->alloc);
-
-		if (held->job->exclusive || !(least->idle || is_smaller(s->c->st, &amounts, &least->node)))
-			return false;
-	}
-	return true;
-}
-
-/* As sch__overdraft, beside the victims that have repaid so far. */
-static int64_t any_overdraft_by(struct search *s, const struct sch_victim *v)
+/* Whether all accounts keep their shares without SET. The victims that are too many are excluded in ATTEMPT. */
+static bool leaves_shares(struct search *s, struct victim_set set, uint32_t attempt)
 {
 	const struct sch_rights *rights = &s->question->scope->rights;
-	struct sch_job_standing standing = rights->standing;
 
-	if (v->is_idle || !s->c->ledger)
-		return 0;
-	if (!v->reclaims)
-		standing.kind = SCH_BEYOND_QUOTA;
-	int64_t overdraft = sch__overdraft(s->c->ledger, &standing, v->load);
-
-	if (!overdraft || v->load->leaf != standing.holder)
-		return overdraft;
-	/* To move one job of an account away for another keeps none of them together. */
-	if (rights->among || (standing.kind == SCH_WITHIN_OWN_QUOTA && !is_worth_moving(s, v)))
-		return SCH_NOT_BORROWED;
-	return overdraft;
-}
-
-static int64_t overdraft_by(struct search *s, const struct sch_victim *v, bool may_overdraw)
-{
-	int64_t overdraft = any_overdraft_by(s, v);
-
-	return overdraft && !may_overdraw ? SCH_NOT_BORROWED : overdraft;
-}
-
-static bool may_move_jobs(const struct search *s)
-{
-	return s->may_overdraw && s->c->ledger->counts_nodes;
-}
-
-/* The same for all of SET. Those that may not be taken beside the ones before them are excluded in ATTEMPT. */
-static int64_t overdraft_by_all(struct search *s, struct victim_set set, uint32_t attempt)
-{
+	if (!s->c->ledger || !s->c->ledger->has_shares || rights->homes)
+		return true;
 	size_t trial = sch__journal_begin(&s->c->journal);
-	bool is_borrowed = true;
-	int64_t sum = 0;
+	bool may_take_all = true;
 
-	/* With the largest first, an account is overdrawn only by a job without which it would still be borrowing. */
-	if (s->may_overdraw) {
-		set.v = memmove(s->trial, set.v, set.count * sizeof(void *));
-		sch__sort_victims(set.v, set.count, SCH_BY_SIZE);
-	}
 	for (uint32_t i = 0; i < set.count; i++) {
-		struct sch_victim *v = set.v[s->may_overdraw ? set.count - 1 - i : i];
-		int64_t overdraft = overdraft_by(s, v, s->may_overdraw);
-
-		if (overdraft == SCH_NOT_BORROWED) {
-			v->excluded_in = attempt;
-			is_borrowed = false;
+		if (sch__may_take(s->c, rights, set.v[i])) {
+			sch__repay_victim(s->c, set.v[i], s->question->who->job);
 		} else {
-			sum += overdraft;
-			sch__repay_victim(s->c, v, s->question->who->job);
+			set.v[i]->excluded_in = attempt;
+			may_take_all = false;
 		}
 	}
 	sch__journal_rollback(&s->c->journal, trial);
-	s->has_met_quota = s->has_met_quota || !is_borrowed;
-	return is_borrowed ? sum : SCH_NOT_BORROWED;
+	return may_take_all;
 }
 
 /* ---- results ---- */
 
-static struct cost cost_of(struct victim_set set, int64_t overdraft)
+static struct cost cost_of(struct victim_set set)
 {
-	struct cost cost = {overdraft, .count = set.count};
+	struct cost cost = {.count = set.count};
 
 	for (uint32_t i = 0; i < set.count; i++)
 		cost.rank = set.v[i]->rank > cost.rank ? set.v[i]->rank : cost.rank;
@@ -265,8 +194,6 @@ static bool beats_best(const struct search *s, struct cost a)
 
 	if (!s->best.count)
 		return true;
-	if (a.overdraft != b.overdraft)
-		return a.overdraft < b.overdraft;
 	if (a.rank != b.rank)
 		return a.rank < b.rank;
 	if (a.work != b.work)
@@ -275,13 +202,13 @@ static bool beats_best(const struct search *s, struct cost a)
 }
 
 /* True if SET is the new best result. */
-static bool offer(struct search *s, struct victim_set set, int64_t overdraft)
+static bool offer(struct search *s, struct victim_set set)
 {
-	if (overdraft == SCH_NOT_BORROWED || !beats_best(s, cost_of(set, overdraft)))
+	if (!beats_best(s, cost_of(set)))
 		return false;
 	memmove(s->best.v, set.v, set.count * sizeof(void *));
 	s->best.count = set.count;
-	s->best_cost = cost_of(set, overdraft);
+	s->best_cost = cost_of(set);
 	return true;
 }
 
@@ -429,7 +356,7 @@ static uint32_t count_cheaper(struct search *s)
 	while (low < high) {
 		uint32_t middle = low + (high - low) / 2;
 
-		if (beats_best(s, cost_of((struct victim_set){&sorted[middle], 1}, 0)))
+		if (beats_best(s, cost_of((struct victim_set){&sorted[middle], 1})))
 			low = middle + 1;
 		else
 			high = middle;
@@ -452,8 +379,7 @@ static struct victim_set candidates_in(struct search *s, enum sch_victim_order o
 		struct sch_victim *v = sorted[i];
 
 		if (s->list->tag[v - s->list->v].useful_in == s->id && v->excluded_in != attempt &&
-		    (!v->overdraft || s->may_overdraw) &&
-		    beats_best(s, cost_of((struct victim_set){&v, 1}, v->overdraft)))
+		    beats_best(s, cost_of((struct victim_set){&v, 1})))
 			set.v[set.count++] = v;
 	}
 	if (sorts_afterwards)
@@ -471,7 +397,7 @@ static bool reduce(struct search *s, struct victim_set *set, enum sch_victim_ord
 	return set->count > 0;
 }
 
-/* True if it has found a better result without SPARED, which may be NULL. While a result takes too much from an account,
+/* True if it has found a better result without SPARED, which may be NULL. While a result cuts into an account's share,
  * it tries again without the victims that were too many. */
 static bool try_order(struct search *s, enum sch_victim_order order, struct sch_victim *spared)
 {
@@ -484,10 +410,8 @@ static bool try_order(struct search *s, enum sch_victim_order order, struct sch_
 
 		if (!reduce(s, &set, order))
 			return false;
-		int64_t overdraft = overdraft_by_all(s, set, attempt);
-
-		if (overdraft != SCH_NOT_BORROWED)
-			return offer(s, set, overdraft);
+		if (leaves_shares(s, set, attempt))
+			return offer(s, set);
 	}
 	return false;
 }
@@ -495,8 +419,7 @@ static bool try_order(struct search *s, enum sch_victim_order order, struct sch_
 /* One victim can cost less than the several that come before it in every order. */
 static void try_each_alone(struct search *s)
 {
-	struct victim_set set =
-	    candidates_in(s, s->may_overdraw ? SCH_BY_SIZE : SCH_BY_WORK, ++s->list->marks);
+	struct victim_set set = candidates_in(s, SCH_BY_WORK, ++s->list->marks);
 	uint32_t tries = s->c->st->config.preempt_tries;
 	uint64_t largest = 0;
 
@@ -508,7 +431,7 @@ static void try_each_alone(struct search *s)
 		if (set.count - i > tries && set.v[i]->size <= largest)
 			continue;
 		tries--;
-		if (suffices(s, one, &s->allowed) && offer(s, one, set.v[i]->overdraft))
+		if (suffices(s, one, &s->allowed) && offer(s, one))
 			return;
 	}
 }
@@ -526,159 +449,10 @@ static void try_without_each(struct search *s)
 	}
 }
 
-/* ---- node by node ---- */
-
-/* The useful candidates on one node. */
-struct node_victims {
-	const struct sch_node *node;
-	struct sch_list victims; /* the cheapest first */
-	uint64_t key[2];
-};
-
-static int by_key(const void *a, const void *b)
-{
-	const struct node_victims *x = *(struct node_victims *const *)a,
-				  *y = *(struct node_victims *const *)b;
-
-	for (int i = 0; i < 2; i++)
-		if (x->key[i] != y->key[i])
-			return x->key[i] < y->key[i] ? -1 : 1;
-	return x->node->rank < y->node->rank ? -1 : 1;
-}
-
-/* In the order of their victims' rank and work, or with BY_SIZE of what their accounts would have to give back. */
-static struct sch_list list_nodes(struct search *s, bool by_size)
-{
-	struct sch_cycle *c = s->c;
-	struct node_victims **by_rank = mu_arena_alloc(c->arena, c->st->node_count * sizeof(void *));
-	struct victim_set all = candidates_in(s, SCH_BY_WORK, ++s->list->marks);
-	struct sch_list nodes = {0};
-
-	for (uint32_t i = 0; i < all.count; i++)
-		for (uint32_t k = 0; k < all.v[i]->held_count; k++, c->steps++) {
-			const struct sch_node *n = all.v[i]->held[k].alloc->node;
-			struct node_victims **on_node = &by_rank[n->rank];
-
-			if (!mu_bits_test(&s->allowed, n->rank))
-				continue;
-			if (!*on_node) {
-				*on_node = mu_arena_dup(c->arena, &(struct node_victims){.node = n},
-							sizeof(**on_node));
-				sch__list_add(c, &nodes, *on_node);
-			}
-			sch__list_add(c, &(*on_node)->victims, all.v[i]);
-			(*on_node)->key[0] = by_size
-						 ? (*on_node)->key[0] + all.v[i]->size / all.v[i]->held_count
-						 : all.v[i]->rank;
-			(*on_node)->key[1] += all.v[i]->work / all.v[i]->held_count;
-		}
-	if (nodes.count)
-		qsort(nodes.v, nodes.count, sizeof(void *), by_key);
-	return nodes;
-}
-
-/* Adds victims of one node to SET while their accounts still borrow, unless the node would not have room even so. */
-static bool take_node(struct search *s, const struct node_victims *on_node, bool may_overdraw,
-		      struct victim_set *set)
-{
-	struct sch_cycle *c = s->c;
-	const struct sch_minimum *least = &s->question->who->request->least;
-	size_t trial = sch__journal_begin(&c->journal);
-	uint32_t count_before = set->count;
-	struct sch_amounts free;
-
-	for (size_t i = 0; i < on_node->victims.count; i++) {
-		struct sch_victim *v = on_node->victims.v[i];
-
-		if (!least->flexible && sch__free_without(c, NULL, least, on_node->node, &free))
-			break;
-		if (v->removal || overdraft_by(s, v, may_overdraw) == SCH_NOT_BORROWED)
-			continue;
-		sch__repay_victim(c, v, s->question->who->job);
-		sch__remove_victim(c, v, SCH_FROM_NODES);
-		set->v[set->count++] = v;
-	}
-	if (sch__free_without(c, NULL, least, on_node->node, &free))
-		return true;
-	sch__journal_rollback(&c->journal, trial);
-	set->count = count_before;
-	return false;
-}
-
-/* A wide job needs a part of what each of several accounts has borrowed. This spends those amounts on whole nodes. */
-static void try_node_by_node(struct search *s, bool by_size)
-{
-	struct sch_list nodes = list_nodes(s, by_size);
-	struct victim_set set = {s->order, 0};
-
-	remove_exactly(s, set, s->removal);
-	size_t trial = sch__journal_begin(&s->c->journal);
-
-	/* The nodes that overdraw an account come last. */
-	for (size_t i = 0; may_move_jobs(s) && i < nodes.count; i++)
-		take_node(s, nodes.v[i], false, &set);
-	for (size_t i = 0; i < nodes.count; i++)
-		take_node(s, nodes.v[i], s->may_overdraw, &set);
-	sch__journal_rollback(&s->c->journal, trial);
-	if (reduce(s, &set, SCH_BY_WORK))
-		offer(s, set, overdraft_by_all(s, set, 0));
-}
-
-enum { COMBINATION_TRIES = 512 };
-
-struct combination {
-	struct sch_list nodes;
-	struct victim_set set;
-	uint32_t tries;
-};
-
-/* Frees MISSING more of the nodes from index FIRST on. Call this in a trial. */
-// NOLINTNEXTLINE(misc-no-recursion): COMBINATION_TRIES bounds the depth
-static bool combine_nodes(struct search *s, struct combination *k, size_t first, uint32_t missing)
-{
-	for (size_t i = first; missing && i + missing <= k->nodes.count && k->tries < COMBINATION_TRIES;
-	     i++) {
-		const struct node_victims *on_node = k->nodes.v[i];
-		uint32_t count_before = k->set.count;
-
-		if (mu_bits_test(&s->free, on_node->node->rank))
-			continue;
-		size_t trial = sch__journal_begin(&s->c->journal);
-
-		k->tries++;
-		if (take_node(s, on_node, s->may_overdraw, &k->set) &&
-		    combine_nodes(s, k, i + 1, missing - 1))
-			return true;
-		sch__journal_rollback(&s->c->journal, trial);
-		k->set.count = count_before;
-	}
-	return !missing;
-}
-
-/* Where the job needs nearly all that is borrowed, the first nodes of each order can use up one account's part too soon. */
-static void try_combinations(struct search *s)
-{
-	uint32_t wanted = s->question->who->request->least.nodes, free = mu_bits_count(&s->free);
-
-	if (wanted <= free + 1)
-		return;
-	struct combination k = {.nodes = list_nodes(s, false), .set.v = s->order};
-
-	remove_exactly(s, k.set, s->removal);
-	size_t trial = sch__journal_begin(&s->c->journal);
-	bool found = combine_nodes(s, &k, 0, wanted - free);
-
-	sch__journal_rollback(&s->c->journal, trial);
-	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
-	if (found && reduce(s, &k.set, SCH_BY_WORK))
-		offer(s, k.set, overdraft_by_all(s, k.set, 0));
-}
-
 /* ---- all ways ---- */
 
 enum sch_victim_order sch__victim_order(const struct sch_state *st, enum sch_victim_kind kind)
 {
-	/* muster-quotas(7), rule 2 */
 	if (sch__reclaims(kind))
 		return SCH_BY_WORK;
 	if (st->config.youngest_first)
@@ -693,21 +467,11 @@ static void find_best(struct search *s)
 	enum sch_victim_order order = sch__victim_order(s->c->st, s->question->scope->rights.victims);
 
 	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
-	s->has_met_quota = false;
-	if (!try_order(s, s->may_overdraw ? SCH_BY_SIZE : order, NULL) && !s->has_met_quota)
+	if (!try_order(s, order, NULL))
 		return;
 	if (!keeps_order(order)) {
 		try_order(s, SCH_BY_AGE, NULL);
 		try_order(s, SCH_BY_NODE_WORK, NULL);
-	}
-	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
-	if ((s->has_met_quota || may_move_jobs(s)) && !(keeps_order(order) && s->best.count))
-		try_node_by_node(s, false);
-	if (!s->best.count)
-		try_node_by_node(s, true);
-	if (!s->best.count)
-		try_combinations(s);
-	if (!keeps_order(order)) {
 		s->until_steps = s->c->steps + IMPROVEMENT_STEPS;
 		try_each_alone(s);
 		try_without_each(s);
@@ -727,8 +491,6 @@ static void add_nodes_of(struct search *s, const struct sch_request *request, co
 	mu_bits_copy(&nodes, &request->nodes);
 	if (s->question->with_room)
 		mu_bits_and(&nodes, s->question->with_room);
-	if (s->question->scope->rights.among)
-		mu_bits_and(&nodes, s->question->scope->rights.among);
 	for (uint32_t r = mu_bits_next(&nodes, 0); r != UINT32_MAX; r = mu_bits_next(&nodes, r + 1)) {
 		const struct sch_node *n = c->st->by_rank[r];
 		bool is_available = mu_bits_test(available, r);
@@ -779,43 +541,11 @@ bool sch__has_passed(const struct sch_state *st, const struct sch_victim *v, con
 	struct sch_rank waiting = sch__rank(st, who->job, who->request->need.part);
 	struct sch_rank running = sch__rank(st, v->job, sch__part(st, sch__text(v->job->partition)));
 
+	int64_t waited_sec = (st->cluster->now_usec - who->job->eligible_usec) / SCH_USEC;
+
+	if (v->lost_sec > waited_sec / WAIT_PER_LOSS)
+		return false;
 	return v->job->start_usec >= sch__binding_usec(st, who->job) && sch__is_ahead(&waiting, &running);
-}
-
-struct known_overdraft {
-	bool is_known;
-	int64_t amount;
-};
-
-/* One for each candidate; NULL if they may differ in the next search. At the current feature version, what an account has
- * borrowed changes in a slice only when victims are taken. */
-static struct known_overdraft *known_overdrafts(struct search *s)
-{
-	struct sch_cycle *c = s->c;
-	const struct sch_rights *rights = &s->question->scope->rights;
-
-	if (!c->ledger || !c->ledger->counts_nodes)
-		return NULL;
-	struct known_overdraft **known =
-	    SCH_MEMO(c, struct known_overdraft *, SCH_ASK_OVERDRAFTS, (uintptr_t)s->list,
-		     rights->standing.kind, (uintptr_t)rights->standing.holder, rights->among != NULL,
-		     sch__leaving(c)->count, c->decision.preemptions.count);
-
-	if (!*known)
-		*known = mu_arena_alloc(c->arena, (s->list->count + 1) * sizeof(**known));
-	return *known;
-}
-
-static int64_t overdraft_alone(struct search *s, const struct sch_victim *v, struct known_overdraft *all)
-{
-	/* For the jobs of its own account, it also depends on the size of the waiting job. */
-	if (!all || !v->load->leaf || v->load->leaf == s->question->scope->rights.standing.holder)
-		return any_overdraft_by(s, v);
-	struct known_overdraft *known = &all[v - s->list->v];
-
-	if (!known->is_known)
-		*known = (struct known_overdraft){true, any_overdraft_by(s, v)};
-	return known->amount;
 }
 
 static bool is_on_allowed_node(const struct search *s, const struct sch_victim *v,
@@ -827,10 +557,8 @@ static bool is_on_allowed_node(const struct search *s, const struct sch_victim *
 }
 
 /* Marks the candidates that could help, and may be taken by themselves, and adds them to the empty set USEFUL. */
-static void find_useful(struct search *s, struct victim_set *useful, bool *ret_some_overdraw)
+static void find_useful(struct search *s, struct victim_set *useful)
 {
-	struct known_overdraft *known = known_overdrafts(s);
-
 	s->id = ++s->list->marks;
 	for (uint32_t i = 0; i < s->list->count; i++) {
 		struct sch_victim *v = &s->list->v[i];
@@ -845,10 +573,8 @@ static void find_useful(struct search *s, struct victim_set *useful, bool *ret_s
 		if (s->question->scope->rights.takes_held_nodes &&
 		    !sch__has_passed(s->c->st, v, s->question->who))
 			continue;
-		v->overdraft = overdraft_alone(s, v, known);
-		if (v->overdraft == SCH_NOT_BORROWED)
+		if (!sch__may_take(s->c, &s->question->scope->rights, v))
 			continue;
-		*ret_some_overdraw = *ret_some_overdraw || v->overdraft;
 		tag->useful_in = s->id;
 		useful->v[useful->count++] = v;
 	}
@@ -866,15 +592,12 @@ static bool needs_node_of_victim(const struct search *s)
 	       !depends_on_other_nodes;
 }
 
-static bool search_among(struct search *s, bool some_overdraw)
+static bool search_among(struct search *s)
 {
 	if (!suffices(s, (struct victim_set){0}, &s->allowed)) {
 		if (needs_node_of_victim(s))
 			mu_bits_free(&s->free);
 		find_best(s);
-		s->may_overdraw = !s->best.count && (some_overdraw || s->has_met_quota);
-		if (s->may_overdraw)
-			find_best(s);
 		if (!s->best.count)
 			return false;
 		if (!suffices(s, s->best, &s->allowed)) {
@@ -912,38 +635,36 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 	enum sch_victim_kind kind = search->scope->rights.victims;
 	struct search s = {.c = c,
 			   .question = search,
-			   .list = sch__victim_list(c, first->job, first->request->need.part, kind),
-			   .removal = search->frees_limits ? SCH_FROM_NODES_AND_LIMITS : SCH_FROM_NODES};
+			   .list = sch__victim_list(c, first->job, first->request->need.part, kind)};
+	enum sch_removal removal = search->frees_limits ? SCH_FROM_NODES_AND_LIMITS : SCH_FROM_NODES;
 	struct victim_set useful = {0};
 	struct sch_victim ***scratch[SCRATCH_ARRAYS] = {&s.removed.v, &s.best.v, &s.order, &s.trial,
 							&useful.v};
-	bool some_overdraw = false;
 
 	if (!s.list || sch__cycle_is_abandoned(c))
 		return false;
 	sch__cycle_line(c);
-	sch__remove_leaving(c, s.removal);
+	sch__remove_leaving(c, removal);
 	if (!s.list->scratch)
 		prepare_list(c, s.list);
 	for (size_t i = 0; i < SCRATCH_ARRAYS; i++)
 		*scratch[i] = s.list->scratch + i * (s.list->count + 1);
 	find_nodes(&s);
-	find_useful(&s, &useful, &some_overdraw);
-	bool found = (useful.count || sch__reclaims(kind)) && search_among(&s, some_overdraw);
+	find_useful(&s, &useful);
+	bool found = (useful.count || sch__reclaims(kind)) && search_among(&s);
 
 	for (uint32_t i = 0; found && i < s.best.count; i++) {
 		struct sch_victim *v = s.best.v[i];
-		bool is_moved = s.best_cost.overdraft && v->reclaims && sch__may_be_moved(c->ledger, v->load);
 
 		v->is_off_claim = !sch__victim_holds_any(v, &s.used);
-		v->is_beyond_borrowed = is_moved || search->scope->rights.takes_held_nodes;
+		v->is_beyond_borrowed = v->reclaims && !search->scope->rights.homes;
 	}
 	if (found)
 		*ret = (struct sch_victims){
 		    mu_arena_dup(c->arena, s.best.v, (s.best.count + 1) * sizeof(void *)), s.best.count,
 		    s.gone_usec};
 	else if (search->removes_all)
-		remove_exactly(&s, useful, s.removal);
+		remove_exactly(&s, useful, removal);
 	if (found)
 		SCH_OBSERVE(c, found_victims, search, s.list, &s.allowed, ret);
 	mu_bits_free(&s.allowed);

@@ -6,8 +6,7 @@
  * victims that are not needed, the most costly first. Then it tries to do without each victim of the best result. With
  * youngest_first or strict_order, PreemptType has only one order, and no second try.
  *
- * With quotas, a result takes from each account at most what that has borrowed (sched/policy/borrowing.h). Only if there is
- * no such result is the search repeated with the jobs that overdraw an account. */
+ * With quotas, a result has no job that is safe on another account's homes (sch__may_take). */
 #ifndef SCHED_BACKFILL_VICTIMS_H
 #define SCHED_BACKFILL_VICTIMS_H
 
@@ -37,7 +36,8 @@ struct sch_victim_search {
 enum sch_victim_order sch__victim_order(const struct sch_state *st, enum sch_victim_kind kind);
 /* Call this in a trial. On success the victims are removed, and the last call of FITS was for them. */
 bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret);
-/* Whether V has taken nodes that were held for WHO; see sched/state/held_nodes.h. */
+/* Whether V has taken nodes that were held for WHO (sched/state/held_nodes.h), and would lose at most a tenth of the time for which
+ * WHO has waited. That bound grows, so no job waits for ever. */
 bool sch__has_passed(const struct sch_state *st, const struct sch_victim *v, const struct sch_preemptor *who);
 
 #endif

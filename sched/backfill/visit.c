@@ -4,19 +4,17 @@
 #include "sched/backfill/charges.h"
 #include "sched/backfill/held_limits.h"
 #include "sched/backfill/het_schedule.h"
+#include "sched/backfill/home_search.h"
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
-#include "sched/backfill/own_nodes.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/qos_move.h"
-#include "sched/backfill/quota_order.h"
 #include "sched/backfill/shortcut_failures.h"
 #include "sched/backfill/shortcut_totals.h"
 #include "sched/backfill/victims.h"
 #include "sched/backfill/waiting.h"
-#include "sched/policy/borrowing.h"
 #include "sched/state/held_nodes.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/array.h"
@@ -156,6 +154,34 @@ static bool is_due(const struct visit *v)
 	return job->plan_start_usec && job->plan_start_usec <= v->c->now_usec && !job->plan_claim;
 }
 
+/* A search for nodes from now until some time. */
+struct timed_search {
+	struct sch_cycle *c;
+	struct sch_search search;
+	int64_t until_usec;
+};
+
+static uint32_t choose_among(void *arg, const struct mu_bits *nodes)
+{
+	const struct timed_search *timed = arg;
+	struct sch_search search = timed->search;
+
+	search.nodes = nodes;
+	return sch__line_choose(timed->c->line, &search, timed->c->now_usec, timed->until_usec,
+				timed->c->pick);
+}
+
+static uint32_t choose_until(const struct visit *v, const struct sch_search *search, int64_t until_usec)
+{
+	struct timed_search timed = {v->c, *search, until_usec};
+	struct sch_home_search on_homes = {v->scope->rights.homes, v->p.job,	 v->p.request, until_usec,
+					   search->view,	   choose_among, &timed};
+
+	if (on_homes.holder)
+		return sch__choose_on_homes(v->c, &on_homes, search->nodes);
+	return choose_among(&timed, search->nodes);
+}
+
 static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t wait_usec,
 				 struct mu_bits *ret_used)
 {
@@ -181,7 +207,7 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 		until = sch__plan_horizon(c, v->p.job, length_of(v));
 		view.plans = SCH_SEE_AHEAD;
 	}
-	v->picks = sch__line_choose(c->line, &search, c->now_usec, until, c->pick);
+	v->picks = choose_until(v, &search, until);
 	if (v->picks && request->need.near && !sch__cpus_are_near(c, &request->need, v->picks))
 		v->picks = 0;
 	if (v->picks && v->frees_limits &&
@@ -193,21 +219,28 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 	return v->picks > 0;
 }
 
-/* Two accounts that both block too many GPUs would take the same node from each other, again and again. */
-static bool would_swap_blockers(const struct visit *v, const struct sch_victims *victims)
+/* Narrows SEARCH to the nodes that could be the job's homes, which it stores in NODES. False if they are too few. Other victims
+ * than borrowers give up homes of their own, so that any node may become one. */
+static bool narrow_to_homes(const struct visit *v, struct sch_victim_search *search, struct mu_bits *nodes)
 {
-	for (uint32_t i = 0; i < victims->count; i++) {
-		const struct sch_victim *victim = victims->v[i];
+	const struct sch_rights *rights = &v->scope->rights;
+	struct sch_home_search homes = {rights->homes, v->p.job, v->p.request,
+					.end_usec = v->c->now_usec + search->length_usec};
 
-		if (victim->overdraft && !sch__has_borrowed(v->c->ledger, victim->job, victim->load))
-			return sch__placement_blocks_too_much(v->c, &v->p, SCH_ALL_BLOCKERS);
-	}
-	return false;
+	if (!rights->homes || rights->victims != SCH_BORROWING_JOBS || v->c->has_idle_victims ||
+	    v->p.request->need.blocks_guarded)
+		return true;
+	sch__possible_homes(v->c, &homes, nodes);
+	if (search->with_room)
+		mu_bits_and(nodes, search->with_room);
+	search->with_room = nodes;
+	return mu_bits_count(nodes) >= v->p.request->least.nodes;
 }
 
 /* Finds victims for one more task, beside the claims that the job has, and its place without them. Takes nothing. */
 static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims *ret)
 {
+	MU_CLEANUP(mu_bits_free) struct mu_bits homes = {0};
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
 	const struct sch_rights *rights = &v->scope->rights;
@@ -215,23 +248,23 @@ static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims 
 	struct sch_victim_search search = {
 	    &who, 1, v->scope, length_of(v), frees_limits, fits_without_victims, .arg = v};
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
-	bool is_plain = v->scope->nodes == &c->available && !is_due(v) && !rights->takes_held_nodes;
+	bool is_plain =
+	    v->scope->nodes == &c->available && !is_due(v) && !rights->takes_held_nodes && !rights->homes;
 
 	v->frees_limits = frees_limits;
 	if ((plans.claims && plans.part != v->q->part) ||
 	    (is_plain && sch__preemption_has_failed(c, job, rights, who.request, search.length_usec)))
 		return false;
 	search.with_room = sch__room_without(c, v->q, job, rights->victims, who.request);
-	search.removes_all = is_plain && !rights->among && sch__takes_shortcuts(c->st);
+	search.removes_all = is_plain && sch__takes_shortcuts(c->st);
 	size_t trial = sch__begin_trial_for(c, job, false);
-	bool found = sch__victims_find(c, &search, ret);
+	bool found = narrow_to_homes(v, &search, &homes) && sch__victims_find(c, &search, ret);
 	struct sch_scope later = *v->scope;
 
 	if (found) {
 		later.wait_usec = ret->gone_usec ? ret->gone_usec - c->now_usec : 0;
 		sch__hide_reserved(c, NULL, c->now_usec + later.wait_usec + search.length_usec);
 		v->is_refused = sch__place_on_picks(c, &later, &v->p, v->picks) != SCH_FITS;
-		found = !would_swap_blockers(v, ret);
 	} else if (search.removes_all) {
 		sch__note_failed_preemption(c, job, rights, who.request, search.with_room,
 					    search.length_usec);
@@ -294,8 +327,7 @@ static bool preempt(struct visit *v)
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
 
-	v->is_refused = !v->p.resv && sch__must_yield_quota(c, job, v->q->part);
-	if (v->is_refused || !may_preempt_lower_jobs(v))
+	if (!may_preempt_lower_jobs(v))
 		return false;
 	enum sch_preemption last = SCH_CLAIMED;
 
@@ -353,9 +385,7 @@ static bool find_victims_for_quota(struct visit *v, struct sch_victims *ret)
 		return false;
 	if (!sch__may_preempt(c, v->q, job, rights->victims, &v->p.request->least))
 		return false;
-	if (!sch__reclaims(rights->victims))
-		return find_victims(v, false, ret);
-	bool frees_limits = v->obstacle || sch__needs_more_than_nodes(c, rights, job);
+	bool frees_limits = v->obstacle || sch__needs_more_than_nodes(rights, job);
 
 	if (find_victims(v, frees_limits, ret))
 		return true;
@@ -364,122 +394,11 @@ static bool find_victims_for_quota(struct visit *v, struct sch_victims *ret)
 	       !sch__is_quota_reason(v->p.reason) && find_victims(v, true, ret);
 }
 
-/* ---- on its account's own nodes ---- */
+/* ---- before the queue ---- */
 
-/* A try of a visit on the nodes of one spread. */
-struct narrow_visit {
-	struct visit v;
-	struct sch_scope scope;
-	struct mu_bits among, nodes;
-};
-
-static void narrow_visit_done(struct narrow_visit *narrow)
+/* As find_victims_for_quota, or else for the job's --time-min. */
+static bool find_borrowers(struct visit *v, struct sch_victims *ret)
 {
-	mu_bits_free(&narrow->among);
-	mu_bits_free(&narrow->nodes);
-}
-
-/* False if the try is not worth making. */
-static bool narrow_to(const struct visit *v, const struct sch_quota_holder *holder, enum sch_spread spread,
-		      struct narrow_visit *ret)
-{
-	ret->scope = *v->scope;
-	ret->scope.rights.among = &ret->among;
-	ret->v = (struct visit){.c = v->c, .q = v->q, .scope = &ret->scope, .p.job = v->p.job};
-	return sch__spread_nodes(v->c, holder, spread, &ret->among);
-}
-
-static bool fits_on(struct narrow_visit *narrow)
-{
-	mu_bits_copy(&narrow->nodes, narrow->scope.nodes);
-	mu_bits_and(&narrow->nodes, &narrow->among);
-	narrow->scope.nodes = &narrow->nodes;
-	return place(&narrow->v) == SCH_FITS;
-}
-
-/* The best spread on which a job that has claims for all its ready tasks already has a place. */
-static enum sch_spread claimed_spread(struct sch_cycle *c, const struct sch_job *job,
-				      const struct sch_quota_holder *holder)
-{
-	if (!c->has_claims || sch__cycle_plans(c, job).claims < sch__tasks_ready(c, job))
-		return SCH_ON_ANY_NODES;
-	const struct sch_plan *claim = sch__line_plans(sch__cycle_line(c), job->id);
-
-	return claim && claim->claim ? sch__spread_of(c, holder, claim->pick, claim->count)
-				     : SCH_ON_ANY_NODES;
-}
-
-/* An array that is about to borrow would lose its protection again. */
-static bool has_quota_for_all_tasks(struct sch_cycle *c, const struct sch_job *job,
-				    struct sch_quota_load load)
-{
-	uint32_t claims = sch__cycle_plans(c, job).claims, ready = sch__tasks_ready(c, job);
-
-	for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++)
-		load.amount[t] *= ready - claims;
-	return claims < ready && sch__would_be_protected(c, job, &load);
-}
-
-enum packing { STARTS, RECLAIMS, AWAITS_CLAIM };
-
-/* For a job that fits. If it will be protected, this looks for a place with a better spread, and stores that in V. With
- * RET_VICTIMS, the job may also reclaim for one. Takes nothing. */
-static enum packing keep_together(struct visit *v, struct sch_victims *ret_victims)
-{
-	struct sch_cycle *c = v->c;
-	const struct sch_job *job = v->p.job;
-	struct sch_quota_load load;
-
-	if (!c->ledger || v->p.resv)
-		return STARTS;
-	size_t trial = sch__begin_trial_for(c, job, true);
-
-	sch__ledger_load(c->ledger, job, &v->p.demand, &load);
-	enum sch_spread found = SCH_ON_OWN_NODES, claimed = SCH_ON_ANY_NODES;
-
-	if (sch__would_be_protected(c, job, &load)) {
-		found = sch__spread_of(c, load.leaf, v->p.pick, v->p.count);
-		claimed = claimed_spread(c, job, load.leaf);
-	}
-	sch__journal_rollback(&c->journal, trial);
-	for (enum sch_spread spread = SCH_ON_OWN_NODES; spread < found; spread++) {
-		MU_CLEANUP(narrow_visit_done) struct narrow_visit idle = {0};
-		MU_CLEANUP(narrow_visit_done) struct narrow_visit freed = {0};
-
-		if (narrow_to(v, load.leaf, spread, &idle) && fits_on(&idle)) {
-			v->p = idle.v.p;
-			return STARTS;
-		}
-		if (!sch__owns_whole_nodes(c, load.leaf))
-			continue;
-		if (sch__may_add_idle_nodes(c, load.leaf, v->p.pick, v->p.count))
-			return STARTS;
-		if (claimed <= spread)
-			return AWAITS_CLAIM;
-		if (ret_victims && has_quota_for_all_tasks(c, job, load) &&
-		    narrow_to(v, load.leaf, spread, &freed) &&
-		    find_victims_for_quota(&freed.v, ret_victims)) {
-			v->p = freed.v.p;
-			return RECLAIMS;
-		}
-	}
-	return STARTS;
-}
-
-/* As find_victims_for_quota, on the best spread that has any. */
-static bool find_packed_victims(struct visit *v, struct sch_victims *ret)
-{
-	const struct sch_job_standing *standing = &v->scope->rights.standing;
-	bool packs = sch__protects(v->c, v->p.job, standing) && sch__owns_whole_nodes(v->c, standing->holder);
-
-	for (enum sch_spread spread = SCH_ON_OWN_NODES; packs && spread < SCH_ON_ANY_NODES; spread++) {
-		MU_CLEANUP(narrow_visit_done) struct narrow_visit freed = {0};
-
-		if (narrow_to(v, standing->holder, spread, &freed) && find_victims_for_quota(&freed.v, ret)) {
-			v->p = freed.v.p;
-			return true;
-		}
-	}
 	if (find_victims_for_quota(v, ret))
 		return true;
 	struct visit shorter = {
@@ -496,22 +415,11 @@ bool sch__serve_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct s
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_scope scope = {*rights, .nodes = sch__nodes_open_to(c, job, &nodes)};
-	struct visit v = {.c = c, .q = q, .scope = &scope, .p.job = job};
-	struct sch_victims victims;
 
 	if (job->het_count)
 		return start_in_scope(c, q, &scope, job);
 	c->steps += STEPS_PER_VISIT;
-	if (!may_be_tried(c, q, job) || !sch__may_start_within_quota(c, q, rights, job) ||
-	    place(&v) != SCH_FITS)
-		return false;
-	enum packing packing = keep_together(&v, &victims);
-
-	if (packing == STARTS)
-		start(&v);
-	else if (packing == RECLAIMS)
-		preempt_victims(&v, &victims);
-	return packing != AWAITS_CLAIM;
+	return sch__may_start_within_quota(c, q, job) && start_in_scope(c, q, &scope, job);
 }
 
 bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
@@ -526,7 +434,7 @@ bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rig
 		return false;
 	if (job->het_count)
 		return sch__het_reclaim(c, q, &scope, job);
-	return find_packed_victims(&v, &victims) && preempt_victims(&v, &victims) != SCH_NO_PREEMPTION;
+	return find_borrowers(&v, &victims) && preempt_victims(&v, &victims) != SCH_NO_PREEMPTION;
 }
 
 /* See sched/state/held_nodes.h. */
@@ -547,7 +455,7 @@ static void reclaim_held_nodes(const struct visit *waiting)
 	struct sch_victims victims;
 
 	scope.rights.victims = SCH_BORROWING_JOBS;
-	scope.rights.standing.holder = sch__ledger_home(c->ledger, job);
+	scope.rights.standing.holder = sch__ledger_leaf(c->ledger, job);
 	scope.rights.takes_held_nodes = true;
 	c->searches_for_held_nodes++;
 	if (find_victims_for_quota(&v, &victims))
@@ -571,10 +479,8 @@ struct sch_preview sch__preview_start(struct sch_cycle *c, struct sch_queue *q,
 	struct sch_preview waits = {.reason = reason_beside_nodes(&v)};
 	bool starts = outcome == SCH_FITS;
 
-	if (starts && rights->goes_first && keep_together(&v, &victims) == RECLAIMS)
-		outcome = SCH_NO_ROOM;
-	else if (!starts && rights->goes_first)
-		starts = find_packed_victims(&v, &victims);
+	if (!starts && rights->goes_first)
+		starts = find_borrowers(&v, &victims);
 	else if (outcome == SCH_NO_ROOM && !v.obstacle)
 		starts = may_preempt_lower_jobs(&v) && find_lower_victims(&v, &victims);
 	if (!starts)
@@ -678,24 +584,9 @@ static bool find_room(struct visit *v)
 
 /* ---- in the order of the queue ---- */
 
-/* A job that has reclaimed the type of GPU that its account owns does not borrow another meanwhile. */
-static bool awaits_own_gpu_type(const struct sch_cycle *c, const struct sch_job *job)
-{
-	if (!c->ledger || sch__cycle_plans(c, job).claims < sch__tasks_ready(c, job))
-		return false;
-	for (const struct sch_charge *charge = sch__read_notes(c, job->id)->charges; charge;
-	     charge = charge->next)
-		if (!charge->is_cancelled && charge->load.leaf &&
-		    charge->load.leaf->names & charge->load.uses & c->ledger->gpu_types)
-			return true;
-	return false;
-}
-
 /* Whether the job waits for its victims, although OUTCOME has found it other nodes. */
 static bool keeps_to_claims(const struct visit *v, enum sch_outcome outcome)
 {
-	if (outcome == SCH_FITS)
-		return awaits_own_gpu_type(v->c, v->p.job);
 	return outcome == SCH_OVER_LIMIT && sch__cycle_plans(v->c, v->p.job).claims &&
 	       sch__leaving(v->c)->count;
 }
@@ -724,7 +615,7 @@ static bool visit_task(struct sch_cycle *c, struct sch_queue *q, const struct sc
 		plan(v, 0, SCH_WAITS_FOR_LIMIT);
 		return false;
 	}
-	if (keeps_to_claims(v, outcome) || (outcome == SCH_FITS && keep_together(v, NULL) == AWAITS_CLAIM)) {
+	if (keeps_to_claims(v, outcome)) {
 		wait_for_nodes(v, SCH_NO_ROOM);
 		return false;
 	}
@@ -765,7 +656,7 @@ bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *
 		sch__pass_plans(c, q, job);
 		return true;
 	}
-	struct sch_scope scope = {sch__job_rights(c->st, c->ledger, job, q->part, NULL),
+	struct sch_scope scope = {sch__job_rights(c->st, c->ledger, job, q->part),
 				  .nodes = sch__nodes_open_to(c, job, &nodes)};
 
 	while (visit_task(c, q, &scope, job) && !sch__all_started(c, job))

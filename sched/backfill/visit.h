@@ -5,8 +5,8 @@
  * 2. It tries to start the job (placement.h). A preemptible job may also start on nodes that are planned for a job that
  *    can preempt it (gap_fill.h).
  * 3. If the job does not fit, it looks for running jobs to preempt (victims.h), and gives the job a claim if it finds
- *    them. The search treats jobs that have already been preempted as gone (leaving.h), and takes from each account at
- *    most what that has borrowed (sched/policy/borrowing.h).
+ *    them. The search treats jobs that have already been preempted as gone (leaving.h), and takes no job
+ *    that is safe on another account's homes (sched/policy/homes.h).
  * 4. If that fails too, sch__visit keeps, improves or makes the job's plan (planning.h), within the bounds on the number
  *    of plans (plan_bounds.h). */
 #ifndef SCHED_BACKFILL_VISIT_H
@@ -17,8 +17,7 @@
 /* Visits the head of Q. False if the slice has ended while tasks of an array could still start. */
 bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
 
-/* Starts JOB, or one of its tasks, in Q if it fits now. It may instead reclaim a place on its account's own nodes; see
- * own_nodes.h. True if it has done either. */
+/* Starts JOB, or one of its tasks, in Q if it fits now. True if it has. */
 bool sch__serve_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
 			const struct sch_job *job);
 /* Preempts the victims that RIGHTS name for JOB, or for one more of its tasks. True if that gets a claim or starts. */

@@ -13,7 +13,6 @@
 #include "sched/explain/run_times.h"
 #include "sched/explain/simulate.h"
 #include "sched/policy/limit.h"
-#include "sched/state/account_quota.h"
 #include "sched/state/array.h"
 #include "sched/state/depend_int.h"
 #include "sched/state/het_lookup.h"
@@ -184,14 +183,6 @@ static void add_jobs(struct recorder *r)
 	}
 }
 
-static bool is_within_quota(struct sch_simulation *s, const struct sch_job *job)
-{
-	const struct sch_holding *holding =
-	    s->st->accounts.quotas ? sch__quota_holding(s->st->accounts.quotas, job) : NULL;
-
-	return holding && holding->load.leaf->guarantees && !job->run->above_quota;
-}
-
 static void record_start(struct sch_simulation *s, const struct sch_job *job, uint32_t last_reason)
 {
 	struct recorder *r = (struct recorder *)s;
@@ -205,7 +196,7 @@ static void record_start(struct sch_simulation *s, const struct sch_job *job, ui
 	run->is_rough = s->is_rough;
 	run->last_reason = last_reason;
 	run->cpus = job->cpus_total;
-	run->is_within_quota = is_within_quota(s, job);
+	run->is_within_quota = job->run->homes != NULL;
 	run->partition = sch__describe_text(sch__text(job->partition), arena);
 	run->qos = sch__describe_text(sch__text(job->qos), arena);
 	SCH_SET(&run->plan, start_usec, s->now_usec);

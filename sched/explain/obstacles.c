@@ -4,7 +4,6 @@
 #include "proto/schema/message_new.h"
 #include "sched/backfill/limit_line.h"
 #include "sched/backfill/preview.h"
-#include "sched/backfill/quota_order.h"
 #include "sched/backfill/setup.h"
 #include "sched/explain/refused_nodes.h"
 #include "sched/job/depend.h"
@@ -303,18 +302,11 @@ static void add_jobs_ahead_at_limit(const struct sch_obstacles *o, const struct 
 /* The scheduler has nodes for the job, but leaves a limit or a quota to a job ahead. */
 static void add_deferral(struct sch_obstacles *o, struct sch_refusal *refusal)
 {
-	const struct sch_job *waiter = NULL;
+	const struct sch_job *waiter = refusal->outcome == SCH_DEFERS ? refusal->p.waiter : NULL;
 	struct sch_job_list list = {0};
 	struct sch_limit_needs needs;
-	struct sch_quota_load load;
 	size_t shared = 0;
 
-	if (refusal->cycle.ledger && refusal->outcome == SCH_DEFERS) {
-		sch__ledger_load(refusal->cycle.ledger, o->job, &refusal->p.demand, &load);
-		waiter = load.leaf ? sch__delays_quota_waiter(&refusal->cycle, refusal->p.job, o->part, &load,
-							      refusal->end_usec)
-				   : NULL;
-	}
 	if (waiter)
 		sch__job_list_append(&list, waiter, o->arena);
 	sch__limit_needs(o->st, o->job, o->part, NULL, &needs);

@@ -68,8 +68,7 @@ static Mu__OrderFactor deciding_factor(const struct sch_cycle *c, struct sch_con
 			b = sch__rank(c->st, second.job, second.part);
 
 	if (first.job->priority == SCH_PRIORITY_FIRST && second.job->priority != SCH_PRIORITY_FIRST)
-		return sch__was_reclaimed_with_checkpoint(c->st, first.job) ? FACTOR(CHECKPOINT)
-									    : FACTOR(RESTART);
+		return FACTOR(RESTART);
 	if (!sch__is_ahead(&a, &b))
 		return FACTOR(EARLIER_PLAN);
 	if (a.tier != b.tier)
@@ -92,9 +91,7 @@ Mu__QueueOrder *sch__describe_queue_order(const struct sch_cycle *c, struct sch_
 	SCH_SET(order, first, first.job->id);
 	order->has_factor = true;
 	order->factor = deciding_factor(c, first, second);
-	bool priorities_decide =
-	    order->factor == FACTOR(PRIORITY) ||
-	    (order->factor >= FACTOR(FIXED_PRIORITY) && order->factor != FACTOR(CHECKPOINT));
+	bool priorities_decide = order->factor == FACTOR(PRIORITY) || order->factor >= FACTOR(FIXED_PRIORITY);
 
 	if (priorities_decide && c->st->accounts.policy.multifactor) {
 		SCH_SET(order, first_priority, sch__priority_in(c->st, first.job, first.part));
@@ -110,8 +107,7 @@ Mu__QueueOrder *sch__describe_order(struct sch_cycle *c, struct sch_contender fi
 	Mu__QueueOrder *order = sch__describe_queue_order(c, first, second, arena);
 	uint32_t phase = phase_of(c, first);
 
-	if (order->factor != FACTOR(RESTART) && order->factor != FACTOR(CHECKPOINT) &&
-	    phase < phase_of(c, second)) {
+	if (order->factor != FACTOR(RESTART) && phase < phase_of(c, second)) {
 		order->factor = phase < sizeof by_phase / sizeof *by_phase ? by_phase[phase] : FACTOR(QUOTA);
 		SCH_SET(order, first_priority, 0);
 		SCH_SET(order, second_priority, 0);

@@ -3,10 +3,13 @@
 
 #include "proto/base/map_walk.h"
 #include "proto/base/min_max.h"
+#include "proto/value/hostlist.h"
+#include "sched/backfill/charges.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/quota_preview.h"
 #include "sched/backfill/setup.h"
 #include "sched/policy/borrowing.h"
+#include "sched/policy/homes.h"
 #include "sched/quota_report.h"
 #include "sched/state/account.h"
 #include "sched/state/demand.h"
@@ -26,21 +29,40 @@ static char *account_of(const struct sch_ledger *ledger, const struct sch_quota_
 	return holder->guarantees ? sch__describe_text(holder->assoc->row->account, ledger->arena) : NULL;
 }
 
+/* NULL if HOLDER has bound none. */
+static char *homes_of(const struct sch_ledger *ledger, const struct sch_quota_holder *holder)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	const struct mu_bits *nodes = &ledger->homes->of[holder->index].nodes;
+	const char **names = mu_arena_reserve(ledger->arena, (mu_bits_count(nodes) + 1) * sizeof(*names));
+	size_t count = 0;
+
+	for (uint32_t i = 0; i < ledger->st->node_count; i++)
+		if (mu_bits_test(nodes, ledger->st->node[i]->rank))
+			names[count++] = ledger->st->node[i]->row->name;
+	if (!count)
+		return NULL;
+	mu_hostlist_fold(names, count, &list);
+	return mu_arena_strdup(ledger->arena, (const char *)list.data);
+}
+
 /* All but borrowed and lent. An explanation outlives its state, so the names are copies. */
-static Mu__QuotaUse *describe_use(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+static Mu__QuotaUse *describe_use(struct sch_ledger *ledger, const struct sch_quota_holder *holder,
 				  uint32_t t)
 {
 	const struct sch_ledger_entry *entry = &sch__ledger_at(ledger, holder)[t];
 	const struct sch_quota_item *item = &holder->item[t];
 	Mu__QuotaUse use = MU__QUOTA_USE__INIT;
 
+	sch__homes_open(ledger);
+	use.homes = homes_of(ledger, holder);
 	use.account = is_account(holder) ? account_of(ledger, holder) : NULL;
 	use.tres = sch__describe_text(ledger->st->accounts.tres_name[ledger->tree->tres[t]], ledger->arena);
-	use.has_quota = use.has_effective = use.has_used = use.has_pinned = use.has_kept = true;
+	use.has_quota = use.has_effective = use.has_used = use.has_safe = use.has_kept = true;
 	use.quota = item->quota;
 	use.effective = entry->quota;
 	use.used = entry->used;
-	use.pinned = entry->pinned;
+	use.safe = entry->safe;
 	use.kept = entry->kept;
 	use.has_borrow_limit = item->borrow_limit >= 0;
 	use.borrow_limit = item->borrow_limit;
@@ -90,7 +112,7 @@ size_t sch_quota_report_account(struct sch_ledger *ledger, const char *account, 
 		return 0;
 	const struct sch_assoc *assoc = sch__assoc_at(ledger->st, account, NULL, NULL);
 
-	return describe_nearest(ledger, sch__quota_home(ledger->tree, assoc), ret);
+	return describe_nearest(ledger, sch__account_leaf(ledger->tree, assoc), ret);
 }
 
 size_t sch_quota_report_all(struct sch_ledger *ledger, Mu__QuotaUse ***ret)
@@ -112,28 +134,25 @@ enum sch_quota_standing sch_quota_report_job(struct sch_ledger *ledger, uint32_t
 {
 	const struct sch_job *job = ledger ? sch__job(ledger->st, id) : NULL;
 
-	if (!job || !sch__lives(job))
+	if (!job || !sch__lives(job) || !sch__is_under_quotas(sch__homes_open(ledger), job))
 		return SCH_QUOTA_NOT_COUNTED;
-	if (sch__is_borrowing(ledger, job))
-		return SCH_QUOTA_BORROWING;
-	return sch__quota_holding(ledger->tree, job) ? SCH_QUOTA_COVERED : SCH_QUOTA_NOT_COUNTED;
+	return sch__is_borrowing(ledger->homes, job) ? SCH_QUOTA_BORROWING : SCH_QUOTA_COVERED;
 }
 
 /* ---- obstacles ---- */
 
 /* Of the ways in which JOB can count in PART, the one that the scheduler would try first. */
-static struct sch_job_standing best_standing(struct sch_ledger *ledger, const struct sch_job *job,
-					     const struct sch_part *part, struct sch_quota_load *ret_load)
+static struct sch_quota_load best_load(struct sch_cycle *c, const struct sch_job *job,
+				       const struct sch_part *part)
 {
 	struct sch_quota_option option[SCH_QUOTA_OPTIONS_MAX];
-	size_t count = sch__ledger_options(ledger, job, part, option), best = 0;
+	size_t count = sch__quota_options(c, job, part, option), best = 0;
 
 	for (size_t i = 1; i < count; i++)
-		if (sch__ledger_standing(ledger, &option[i].load).kind <
-		    sch__ledger_standing(ledger, &option[best].load).kind)
+		if (sch__ledger_standing(c->ledger, &option[i].load, SCH_WITHIN_OWN_QUOTA).kind <
+		    sch__ledger_standing(c->ledger, &option[best].load, SCH_WITHIN_OWN_QUOTA).kind)
 			best = i;
-	*ret_load = option[best].load;
-	return sch__ledger_standing(ledger, ret_load);
+	return option[best].load;
 }
 
 struct refusal {
@@ -141,8 +160,7 @@ struct refusal {
 	struct sch_quota_load load;
 	struct sch_obstacles *obstacles;
 	uint32_t reason;
-	char *gpu_type;	   /* that LOAD is for, if the job takes any */
-	int64_t too_large; /* see sch__ledger_too_large */
+	char *gpu_type; /* that LOAD is for, if the job takes any */
 };
 
 static Mu__Obstacle *add_obstacle(const struct refusal *r, uint32_t t, size_t quota_count, bool never)
@@ -167,7 +185,7 @@ static bool waits_for_quota(const void *arg, const struct sch_job *ahead, const 
 	const struct shared_quota *shared = arg;
 
 	return (run->order || ahead->plan_claim || ahead->reason == shared->refusal->reason) &&
-	       sch__holder_is_below(sch__ledger_home(shared->refusal->ledger, ahead), shared->holder);
+	       sch__holder_is_below(sch__ledger_leaf(shared->refusal->ledger, ahead), shared->holder);
 }
 
 /* HOLDER has too little of TRES T. Unless the request or the quota changes, that stays so if NEVER is set. */
@@ -177,18 +195,23 @@ static Mu__Obstacle *add_full_quota(const struct refusal *r, const struct sch_qu
 	/* In another partition, the job may need another amount. */
 	Mu__Obstacle *row = add_obstacle(r, t, 2, never && r->obstacles->job->shape->part_count == 1);
 	struct mu_map users = {0};
-	struct mu_map_walk walk;
-	uint64_t start = 0;
+	const struct sch_homes *homes = r->ledger->homes;
 
 	row->quota[row->n_quota++] = describe_use(r->ledger, holder, t);
 	if (holder->guarantees && !is_account(holder)) /* What its account has not handed down. */
 		row->quota[row->n_quota++] = describe_use(r->ledger, holder->parent, t);
-	mu_map_walk_from_u64(&walk, &r->ledger->tree->by_start, 0);
-	for (const struct sch_holding *other; !never && (other = mu_map_walk_next_u64(&walk, &start));) {
-		bool counts = other->load.pinned || r->reason != REASON_AccountQuota || r->too_large;
+	for (const struct sch_tenant *other = homes->run; !never && other < homes->run + homes->run_count;
+	     other++) {
+		bool is_on_such_node =
+		    other->count && sch__has_tres(homes->size_of[other->place->node->rank]->tres, t);
+		bool counts =
+		    other->holder == holder && (is_on_such_node || (other->load && other->load->amount[t]));
 
-		if (counts && other->load.amount[t] && sch__holder_is_below(other->load.leaf, holder))
-			mu_map_put_u64(&users, other->job->id, other->job);
+		if (r->reason != REASON_AccountQuota)
+			counts = other->load && other->load->amount[t] &&
+				 sch__holder_is_below(other->load->leaf, holder);
+		if (counts)
+			mu_map_put_u64(&users, other->job->id, sch__job(r->ledger->st, other->job->id));
 	}
 	sch__obstacle_set_users(r->obstacles, row, &users);
 	if (!never)
@@ -197,6 +220,7 @@ static Mu__Obstacle *add_full_quota(const struct refusal *r, const struct sch_qu
 	return row;
 }
 
+/* Names the first TRES of which the quota has too little, or else its first one: then it is the homes that have no room. */
 static bool explain_own_quota(const struct refusal *r)
 {
 	const struct sch_quota_holder *leaf = r->load.leaf;
@@ -205,29 +229,15 @@ static bool explain_own_quota(const struct refusal *r)
 		const struct sch_ledger_entry *entry = &sch__ledger_at(r->ledger, leaf)[t];
 		int64_t amount = r->load.amount[t];
 
-		if (sch__has_tres(leaf->names & r->load.uses, t) && entry->pinned + amount > entry->quota) {
+		if (sch__has_tres(leaf->names & r->load.uses, t) && entry->safe + amount > entry->quota) {
 			add_full_quota(r, leaf, t, leaf->guarantees && amount > leaf->item[t].quota);
 			return true;
 		}
 	}
-	return false;
-}
+	uint32_t named = leaf->names & r->load.uses ? leaf->names & r->load.uses : leaf->names;
 
-static bool explain_excess(struct refusal r)
-{
-	const struct sch_quota_holder *leaf = r.load.leaf;
-
-	for (uint32_t t = 0; r.load.pinned && t < r.ledger->tree->tres_count; t++) {
-		if (sch__has_tres(leaf->names & r.load.uses, t))
-			r.too_large = sch__ledger_too_large(r.ledger, &r.load, t);
-		if (!r.too_large)
-			continue;
-		Mu__Obstacle *row = add_full_quota(&r, leaf, t, false);
-
-		SCH_SET(row->quota[0], too_large, r.too_large);
-		return true;
-	}
-	return false;
+	add_full_quota(r, leaf, (uint32_t)__builtin_ctz(named), false);
+	return true;
 }
 
 static bool explain_borrow_limit(const struct refusal *r)
@@ -295,7 +305,7 @@ static bool explain_refusal(const struct refusal *r)
 {
 	switch (r->reason) {
 	case REASON_AccountQuota:
-		return explain_own_quota(r) || explain_excess(*r);
+		return explain_own_quota(r);
 	case REASON_AccountBorrowLimit:
 		return explain_borrow_limit(r);
 	case REASON_AccountLendLimit:
@@ -395,10 +405,14 @@ void sch__quota_obstacles(struct sch_obstacles *o, struct sch_gpu_choice *ret_ch
 		if (o->wait->obstacle[i]->kind == OBSTACLE(QUOTA)) /* of another component */
 			return;
 	r.ledger = part ? sch__ledger_open(o->st, o->arena) : NULL;
+	if (r.ledger)
+		sch__homes_open(r.ledger);
 	if (r.ledger && explain_gpu_types(o, r.ledger, part, ret_choice))
 		return;
 	if (r.ledger)
-		best_standing(r.ledger, job, part, &r.load);
+		r.load = best_load(o->cycle, job, part);
+	if (r.ledger && !r.load.leaf && job->reason == REASON_AccountQuota)
+		r.load.leaf = sch__account_leaf(r.ledger->tree, sch__assoc(o->st, job->assoc));
 	if (r.load.leaf && !is_recorded && !sch__rare(job)->resv_want)
 		r.reason = sch__ledger_refusal(r.ledger, &r.load, false);
 	/* The scheduler also counts the jobs that are about to start, so the figures of the state may not show its reason. */
@@ -412,26 +426,19 @@ void sch__quota_obstacles(struct sch_obstacles *o, struct sch_gpu_choice *ret_ch
 
 /* ---- the job's standing ---- */
 
-/* What keeps a job with STANDING from reclaiming RUNNING, as a ReclaimBar; 0: the quotas allow it. */
+/* What keeps a job with STANDING from reclaiming RUNNING, as a ReclaimBar. */
 static uint32_t reclaim_bar(struct sch_ledger *ledger, const struct sch_job_standing *standing,
 			    const struct sch_job *running)
 {
-	struct sch_quota_load load;
-
-	sch__running_load(ledger, running, &load);
-	if (!load.leaf && !(load.home && (load.gpu_parts || !load.home->guarantees)))
+	if (!sch__is_under_quotas(ledger->homes, running))
 		return MU__RECLAIM_BAR__RECLAIM_WITHOUT_QUOTA;
-	if (load.pinned)
+	if (sch__refuses_to_borrow(ledger->st, running))
 		return MU__RECLAIM_BAR__RECLAIM_REFUSES;
-	bool is_own = sch__holder_is_below(load.leaf ? load.leaf : load.home, standing->holder);
-
-	if (is_own && standing->kind == SCH_WITHIN_OWN_QUOTA)
+	if (!sch__is_safe_from(ledger->homes, running, standing->holder))
+		return MU__RECLAIM_BAR__RECLAIM_TOO_MUCH;
+	if (sch__holder_is_below(sch__ledger_leaf(ledger, running), standing->holder))
 		return MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT;
-	int64_t overdraft = sch__overdraft(ledger, standing, &load);
-
-	if (overdraft != SCH_NOT_BORROWED)
-		return overdraft ? MU__RECLAIM_BAR__RECLAIM_TOO_MUCH : 0;
-	return is_own ? MU__RECLAIM_BAR__RECLAIM_OWN_ACCOUNT : MU__RECLAIM_BAR__RECLAIM_NOT_BORROWED;
+	return MU__RECLAIM_BAR__RECLAIM_NOT_BORROWED;
 }
 
 void sch__describe_reclaim_bars(const struct sch_obstacles *o, const struct mu_map *holders)
@@ -485,50 +492,67 @@ static void describe_victims(const struct sch_ledger *ledger, const struct sch_j
 	SCH_SET(ret, exempt_usec, 0);
 }
 
-static bool fits_in_place_of_lower(const struct sch_state *st, const struct sch_job *job,
-				   const struct sch_part *part)
+/* Whether only room keeps the pending JOB, for which the amounts give that KIND of standing, from its homes. */
+static bool lacks_homes(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			enum sch_standing_kind kind)
 {
-	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
-	struct sch_cycle c;
+	if (kind >= SCH_WITHIN_SHARE || job->plan_claim || job->het_count || !job->queued)
+		return false;
+	struct sch_preview preview = sch__preview_within_quota(c, job, part, SCH_IN_PLACE_OF_LOWER);
 
-	sch__cycle_open(&c, st, UINT32_MAX, &scratch);
-	bool fits = sch__best_rights(&c, job, part).standing.kind == SCH_IN_PLACE_OF_LOWER;
+	return !preview.start_usec && !preview.reason;
+}
 
-	sch__cycle_close(&c);
-	return fits;
+static void describe_standing(struct sch_cycle *c, const struct sch_ledger *ledger, const struct sch_job *job,
+			      const struct sch_part *part, Mu__WaitRow *ret)
+{
+	struct sch_job_standing standing = sch__best_rights(c, job, part).standing;
+	bool has_no_room = lacks_homes(c, job, part, standing.kind);
+
+	SCH_SET(ret, lacks_homes, has_no_room);
+	if (has_no_room)
+		standing.kind = SCH_BEYOND_QUOTA;
+	SCH_SET(ret, in_place_of_lower, standing.kind == SCH_IN_PLACE_OF_LOWER);
+	if (standing.kind < SCH_WITHIN_SHARE)
+		ret->within_quota_of = account_of(ledger, standing.holder);
+	SCH_SET(ret, would_borrow,
+		!sch__refuses_to_borrow(c->st, job) && standing.kind != SCH_WITHIN_OWN_QUOTA &&
+		    !ret->in_place_of_lower);
+}
+
+static void describe_figures(struct sch_ledger *ledger, const struct sch_job *job,
+			     const struct sch_quota_load *load, Mu__WaitRow *ret)
+{
+	/* The account may have a quota only of other types of GPU. */
+	ret->n_quota = describe_nearest(
+	    ledger, load->leaf->guarantees ? load->leaf : sch__ledger_leaf(ledger, job), &ret->quota);
+	for (size_t i = 0; i < ret->n_quota; i++)
+		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+			if (sch__same(ret->quota[i]->tres,
+				      ledger->st->accounts.tres_name[ledger->tree->tres[t]]))
+				SCH_SET(ret->quota[i], needed, load->amount[t]);
 }
 
 void sch__describe_quota(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
 			 struct mu_arena *arena, Mu__WaitRow *ret)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
 	struct sch_ledger *ledger = sch__ledger_open(st, arena);
-	struct sch_quota_load load;
+	struct sch_cycle c;
 
 	if (job->run && job->run->preempted_by)
 		ret->reclaimed_for = sch__describe_text(sch__text(job->run->reclaim.account), arena);
-	if (!ledger)
+	if (!ledger || sch__rare(job)->resv_want)
 		return;
-	struct sch_job_standing standing = best_standing(ledger, job, part, &load);
+	sch__preview_open(&c, st, &scratch);
+	size_t trial = sch__begin_trial_for(&c, job, true);
+	struct sch_quota_load load = best_load(&c, job, part);
 
-	if (!load.leaf || sch__rare(job)->resv_want)
-		return;
-	/* The account may have a quota only of other types of GPU. */
-	ret->n_quota = describe_nearest(
-	    ledger, load.leaf->guarantees ? load.leaf : sch__ledger_home(ledger, job), &ret->quota);
-	for (size_t i = 0; i < ret->n_quota; i++)
-		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-			if (sch__same(ret->quota[i]->tres, st->accounts.tres_name[ledger->tree->tres[t]]))
-				SCH_SET(ret->quota[i], needed, load.amount[t]);
-	describe_victims(ledger, job, ret);
-	/* Once it has chosen its victims, the lower jobs are leaving, and no longer among its candidates. */
-	if (standing.kind > SCH_IN_PLACE_OF_LOWER && st->config.preempt_by != SCH_BY_NOTHING &&
-	    (fits_in_place_of_lower(st, job, part) || (ret->reclaims && standing.kind == SCH_BEYOND_QUOTA))) {
-		standing.kind = SCH_IN_PLACE_OF_LOWER;
-		SCH_SET(ret, in_place_of_lower, true);
+	if (load.leaf) {
+		describe_figures(ledger, job, &load, ret);
+		describe_victims(ledger, job, ret);
+		describe_standing(&c, ledger, job, part, ret);
 	}
-	SCH_SET(ret, in_place_of_own, standing.kind == SCH_IN_PLACE_OF_OWN);
-	if (standing.kind < SCH_WITHIN_SHARE)
-		ret->within_quota_of = account_of(ledger, standing.holder);
-	SCH_SET(ret, would_borrow,
-		!load.pinned && standing.kind != SCH_WITHIN_OWN_QUOTA && !ret->in_place_of_lower);
+	sch__journal_rollback(&c.journal, trial);
+	sch__cycle_close(&c);
 }

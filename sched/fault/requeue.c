@@ -78,9 +78,11 @@ const char *sch__reclaimed_for(const struct sch_state *st, const struct sch_job 
 	return mu_conf_PrivateData_jobs(sch__conf(st)) ? "" : j->run->reclaim.account->text;
 }
 
-bool sch__was_reclaimed_with_checkpoint(const struct sch_state *st, const struct sch_job *j)
+static bool goes_first_after_reclaim(const struct sch_state *st, const struct sch_job *j)
 {
-	return j->run && j->run->checkpoint_sec && sch__reclaimed_for(st, j) &&
+	if (sch__since(st, SCH_LEVEL_RECLAIMED_IN_ORDER))
+		return false;
+	return j->run->checkpoint_sec && sch__reclaimed_for(st, j) &&
 	       sch__since(st, SCH_LEVEL_QUOTA_GUARANTEE);
 }
 
@@ -162,7 +164,7 @@ static void plan_after_interruption(struct sch_ev *ev, struct sch_job *j, const 
 	if (keeps_failing_to_launch && sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
 		plan->delay_usec = stagger(j, plan->delay_usec);
 	plan->limit_sec = restart_limit_sec(ev, j, launched ? held_sec - run->suspended_usec / SCH_USEC : 0);
-	plan->goes_first = end->goes_first || sch__was_reclaimed_with_checkpoint(ev->st, j);
+	plan->goes_first = end->goes_first || goes_first_after_reclaim(ev->st, j);
 	plan->expedited = end->expedited;
 	if (end->expedited && launched)
 		plan->delay_usec = 0;

@@ -20,7 +20,4 @@ void sch__requeue_apply(struct sch_ev *ev, struct sch_job *j, const struct sch_r
 /* For the output of J, which has a run: the account that has reclaimed that run; "" if PrivateData hides it; else NULL. */
 const char *sch__reclaimed_for(const struct sch_state *st, const struct sch_job *j);
 
-/* Whether the last run of J reported a checkpoint and was reclaimed. Its next run then goes first, so that reporting pays. */
-bool sch__was_reclaimed_with_checkpoint(const struct sch_state *st, const struct sch_job *j);
-
 #endif

@@ -9,6 +9,7 @@
 #include "sched/fault/resume.h"
 #include "sched/job/imex.h"
 #include "sched/job/rank_order.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/topology.h"
 #include "sched/job/mail.h"
 #include "sched/job/preempt.h"
@@ -503,6 +504,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &run->part_qos);
 	sch__str_drop(st, &run->licenses_at_start);
 	sch__str_drop(st, &run->reclaim.account);
+	sch__run_set_homes(run, NULL);
 	forget_interrupted(st, run);
 	sch__fault_forget(&run->recovery);
 	sch__recovery_set_xids(&run->recovery, NULL);

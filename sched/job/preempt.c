@@ -4,13 +4,14 @@
 #include <assert.h>
 
 #include "proto/base/map_walk.h"
+#include "proto/base/min_max.h"
 #include "proto/config/conf.h"
 #include "proto/value/signals.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/suspend.h"
-#include "sched/policy/borrowing.h"
 #include "sched/policy/released_reclaim.h"
+#include "sched/policy/released_victims.h"
 #include "sched/record/signals.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
@@ -22,7 +23,7 @@
 #include "sched/state/queue.h"
 #include "sched/state/work.h"
 
-enum { PROTECTION_PERIODS_MAX = 8 };
+enum { PROTECTED_RECLAIMS_MAX = 7 };
 
 static bool named(const struct sch_qos *q, const char *name)
 {
@@ -133,14 +134,11 @@ struct sch_reclaim_terms sch__reclaim_terms(const struct sch_state *st, const st
 	if (q && q->row->grace_sec > grace_sec)
 		grace_sec = q->row->grace_sec;
 	int64_t run_usec = (run_sec < INT32_MAX ? run_sec : INT32_MAX) * SCH_USEC;
-	int64_t periods = 1 + (int64_t)v->run->recovery.reclaims;
+	int64_t reclaims = MU_MIN(v->run->recovery.reclaims, (uint32_t)PROTECTED_RECLAIMS_MAX);
 
-	if (periods > PROTECTION_PERIODS_MAX)
-		periods = PROTECTION_PERIODS_MAX;
-	int64_t protected_usec = v->start_usec + periods * run_usec;
 	return (struct sch_reclaim_terms){.grace_usec = (grace_sec < INT32_MAX ? grace_sec : INT32_MAX) * SCH_USEC,
 					  .not_before_usec = v->start_usec + run_usec,
-					  .goes_last_until_usec = periods > 1 ? protected_usec : 0};
+					  .protection_usec = reclaims * run_usec};
 }
 
 /* ---- folding ---- */
@@ -329,6 +327,8 @@ static void spare(struct sch_ev *ev, struct sch_job *const *victims, size_t coun
 
 static void review_waiting_victims(struct sch_ev *ev)
 {
+	if (sch__since(ev->st, SCH_LEVEL_HOME_NODES)) /* The cycle drops the claims that have lost their homes. */
+		return;
 	struct sch_job **spared = NULL;
 	size_t count = sch__since(ev->st, SCH_LEVEL_RECLAIM_BY_AMOUNT)
 			   ? sch__victims_to_spare(ev->st, ev->arena, &spared)

@@ -42,11 +42,10 @@ int64_t sch__preempt_grace_sec(const struct sch_state *st, const struct sch_job 
 int64_t sch__preempt_exempt_sec(const struct sch_state *st, const struct sch_job *v);
 
 /* A borrowing job is reclaimed whatever PreemptType says: with the longer GraceTime of its partition and QOS, and not before
- * it has run for its PreemptExemptTime. For as long again for each earlier reclaim, it is the last choice. Until its time, the
- * reclaim only waits in its row. At that time it is signalled, unless no claim needs its nodes any more, or its account no
- * longer borrows that much. */
+ * it has run for its PreemptExemptTime. For each earlier reclaim, that time counts as further work that it would lose. Until its time,
+ * the reclaim only waits in its row. At that time it is signalled, unless no claim needs its nodes any more. */
 struct sch_reclaim_terms {
-	int64_t grace_usec, not_before_usec, goes_last_until_usec;
+	int64_t grace_usec, not_before_usec, protection_usec;
 };
 struct sch_reclaim_terms sch__reclaim_terms(const struct sch_state *st, const struct sch_job *v);
 /* Forgets a reclaim that still waits. J must be out of the indexes (sch__due_clear). */

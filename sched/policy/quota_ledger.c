@@ -11,11 +11,11 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 
-enum { KNOWN_HOMES = 128 };
+enum { KNOWN_LEAVES = 128 };
 
-struct sch_known_home {
+struct sch_known_leaf {
 	uint32_t assoc;
-	const struct sch_quota_holder *home;
+	const struct sch_quota_holder *leaf;
 };
 
 #define UNLIMITED (INT64_MAX / 2)
@@ -55,6 +55,12 @@ static void add_nodes(const struct sch_ledger *ledger, const struct sch_node *no
 
 		amount[t] = more < (uint64_t)(UNLIMITED - amount[t]) ? amount[t] + (int64_t)more : UNLIMITED;
 	}
+}
+
+void sch__node_amounts(const struct sch_ledger *ledger, const struct sch_node *node, int64_t *ret)
+{
+	memset(ret, 0, ledger->tree->tres_count * sizeof(*ret));
+	add_nodes(ledger, node, NULL, 1, ret);
 }
 
 static int64_t count_usable(const struct sch_state *st, const struct mu_bits *nodes)
@@ -219,13 +225,17 @@ static bool *find_pending(const struct sch_ledger *ledger)
 {
 	const struct sch_quota_tree *tree = ledger->tree;
 	bool *has_pending = mu_arena_alloc(ledger->arena, tree->holder_count);
-	uint8_t key[SCH_QUOTA_QUEUE_KEY] = {0};
 
-	for (const struct sch_job *job;
-	     (job = sch__quota_next_queued(&tree->queued, key, SCH_QUOTA_KEY_ACCOUNT));)
-		for (const struct sch_quota_holder *holder = sch__ledger_home(ledger, job); holder;
-		     holder = holder->parent)
-			has_pending[holder->index] = true;
+	for (uint32_t i = 0; i < ledger->st->part_count; i++) {
+		const struct mu_map *jobs = &ledger->st->part[i]->by_assoc;
+		uint8_t key[SCH_QUOTA_QUEUE_KEY] = {0};
+
+		for (const struct sch_job *job;
+		     (job = sch__quota_next_queued(jobs, key, SCH_QUOTA_KEY_ACCOUNT));)
+			for (const struct sch_quota_holder *holder = sch__ledger_leaf(ledger, job); holder;
+			     holder = holder->parent)
+				has_pending[holder->index] = true;
+	}
 	return has_pending;
 }
 
@@ -284,7 +294,8 @@ static const struct sch_quota_holder *reclaimer_of(const struct sch_ledger *ledg
 {
 	const char *account = sch__text(job->run->reclaim.account);
 
-	return account ? sch__quota_home(ledger->tree, sch__assoc_at(ledger->st, account, NULL, NULL)) : NULL;
+	return account ? sch__account_leaf(ledger->tree, sch__assoc_at(ledger->st, account, NULL, NULL))
+		       : NULL;
 }
 
 static void take_out_preempted(struct sch_ledger *ledger)
@@ -326,7 +337,7 @@ static struct sch_ledger *open_for(enum purpose purpose, const struct sch_state 
 	ledger->is_for_signals = purpose == FOR_SIGNALS;
 	ledger->counts_nodes = sch__since(st, SCH_LEVEL_OWN_NODES);
 	ledger->only_gpu_type = mu_arena_alloc(arena, (st->part_count + 1) * sizeof(*ledger->only_gpu_type));
-	ledger->homes = mu_arena_alloc(arena, KNOWN_HOMES * sizeof(*ledger->homes));
+	ledger->leaves = mu_arena_alloc(arena, KNOWN_LEAVES * sizeof(*ledger->leaves));
 	ledger->gpu_parts = mu_arena_alloc(arena, tree->holder_count * sizeof(*ledger->gpu_parts));
 	find_capacity(ledger, purpose != FOR_RELEASED_RULE, all);
 	const bool *has_pending = ledger->has_shares ? find_pending(ledger) : NULL;
@@ -362,22 +373,33 @@ struct sch_ledger *sch__ledger_open_with_shortfall(const struct sch_state *st, s
 
 /* ---- loads ---- */
 
-const struct sch_quota_holder *sch__ledger_home(const struct sch_ledger *ledger, const struct sch_job *job)
+const struct sch_quota_holder *sch__ledger_leaf(const struct sch_ledger *ledger, const struct sch_job *job)
 {
-	struct sch_known_home *known = &ledger->homes[job->assoc % KNOWN_HOMES];
+	struct sch_known_leaf *known = &ledger->leaves[job->assoc % KNOWN_LEAVES];
 
-	if (!known->home || known->assoc != job->assoc || !sch__takes_shortcuts(ledger->st))
-		*known = (struct sch_known_home){
-		    job->assoc, sch__quota_home(ledger->tree, sch__assoc(ledger->st, job->assoc))};
-	return known->home;
+	if (!known->leaf || known->assoc != job->assoc || !sch__takes_shortcuts(ledger->st))
+		*known = (struct sch_known_leaf){
+		    job->assoc, sch__account_leaf(ledger->tree, sch__assoc(ledger->st, job->assoc))};
+	return known->leaf;
 }
 
 void sch__ledger_load(const struct sch_ledger *ledger, const struct sch_job *job,
 		      const struct sch_demand *demand, struct sch_quota_load *ret)
 {
 	sch__quota_load(ledger->st, job, sch__assoc(ledger->st, job->assoc), demand, ret);
-	if (job->plan_claim && job->id == ledger->claimant)
-		ret->has_claim = true;
+}
+
+void sch__running_load(const struct sch_ledger *ledger, const struct sch_job *job, struct sch_quota_load *ret)
+{
+	*ret = (struct sch_quota_load){.job = job};
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct sch_job *component = sch__het_part(ledger->st, job, k);
+		const struct sch_holding *holding =
+		    component ? sch__quota_holding(ledger->tree, component) : NULL;
+
+		if (holding)
+			sch__load_merge(ledger, ret, &holding->load);
+	}
 }
 
 static uint32_t find_gpu_type(const struct sch_state *st, const struct sch_part *part)
@@ -466,7 +488,7 @@ static size_t options_by_gpu_type(const struct sch_ledger *ledger, const struct 
 
 	if (!gpus)
 		return 0;
-	for (const struct sch_quota_holder *holder = sch__ledger_home(ledger, job); holder->guarantees;
+	for (const struct sch_quota_holder *holder = sch__ledger_leaf(ledger, job); holder->guarantees;
 	     holder = holder->parent)
 		owned |= holder->names & ledger->gpu_types;
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
@@ -542,94 +564,40 @@ void sch__ledger_add(struct sch_ledger *ledger, const struct sch_quota_load *loa
 	}
 }
 
-/* ---- the sizes of jobs ---- */
-
-struct sch_size_count {
-	struct sch_size_count *next;
-	int64_t size, jobs;
-};
-
-static void count_size(const struct sch_ledger *ledger, const struct sch_quota_load *load, uint32_t t,
-		       int sign)
-{
-	struct sch_size_count **link = &sch__ledger_at(ledger, load->leaf)[t].sizes;
-
-	if (load->pinned)
-		return;
-	while (*link && (*link)->size != load->amount[t])
-		link = &(*link)->next;
-	if (!*link)
-		*link = mu_arena_dup(ledger->arena, &(struct sch_size_count){.size = load->amount[t]},
-				     sizeof(**link));
-	(*link)->jobs += sign;
-}
-
-void sch__ledger_add_job(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign)
-{
-	sch__ledger_add(ledger, load, sign);
-	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		count_size(ledger, load, t, sign);
-}
-
-/* What those jobs of LEAF hold of TRES T that may borrow, and are larger than SIZE. */
-static int64_t held_by_larger(const struct sch_ledger *ledger, const struct sch_quota_holder *leaf,
-			      uint32_t t, int64_t size)
-{
-	struct sch_ledger_entry *entry = &sch__ledger_at(ledger, leaf)[t];
-	struct mu_map_walk walk;
-	uint64_t end = 0;
-	int64_t sum = 0;
-
-	mu_map_walk_from_u64(&walk, &leaf->by_end, 0);
-	for (const struct sch_holding *holding;
-	     !entry->knows_sizes && (holding = mu_map_walk_next_u64(&walk, &end));)
-		count_size(ledger, &holding->load, t, 1);
-	entry->knows_sizes = true;
-	for (const struct sch_size_count *each = entry->sizes; each; each = each->next)
-		if (each->size > size)
-			sum += each->size * each->jobs;
-	return sum;
-}
-
 /* ---- questions ---- */
 
-/* In these, LOAD has been added to the ledger. */
+/* The homes bound the number of nodes. A load counts a node again for each job. */
+static uint32_t counted_tres(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			     const struct sch_quota_load *load)
+{
+	uint32_t counted = holder->names & load->uses;
 
-static bool is_within(const struct sch_ledger *ledger, const struct sch_quota_holder *holder, uint32_t uses)
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+		if (ledger->tree->tres[t] == SCH_TRES_NODE)
+			counted &= ~(UINT32_C(1) << t);
+	return counted;
+}
+
+bool sch__ledger_fits_idle(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			   const struct sch_quota_load *load)
+{
+	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+		if (sch__has_tres(holder->names & load->uses, t) &&
+		    load->amount[t] > sch__ledger_at(ledger, holder)[t].quota)
+			return false;
+	return true;
+}
+
+bool sch__ledger_has_room(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			  const struct sch_quota_load *load)
 {
 	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, holder);
+	uint32_t counted = counted_tres(ledger, holder, load);
 
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		if (sch__has_tres(holder->names & uses, t) &&
-		    entry[t].used + entry[t].kept_below > entry[t].quota)
+		if (sch__has_tres(counted, t) && entry[t].safe + load->amount[t] > entry[t].quota)
 			return false;
-	return true;
-}
-
-/* An account can give back its excess if the quota covers the jobs that refuse to borrow and those that are larger than
- * the excess. A job is not to blame if that was not so without it, and one with a claim has been judged. */
-static int64_t too_large(const struct sch_ledger *ledger, const struct sch_quota_load *load, uint32_t t)
-{
-	const struct sch_ledger_entry *entry = &sch__ledger_at(ledger, load->leaf)[t];
-	int64_t excess = entry->used - entry->quota, room = entry->quota - entry->pinned,
-		own = load->amount[t];
-
-	if (excess <= 0 || !load->leaf->guarantees || load->has_claim)
-		return 0;
-	int64_t held = held_by_larger(ledger, load->leaf, t, excess);
-
-	return held > room && held_by_larger(ledger, load->leaf, t, excess - own) <= room + own ? held : 0;
-}
-
-static bool pinned_jobs_fit(const struct sch_ledger *ledger, const struct sch_quota_load *load)
-{
-	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, load->leaf);
-
-	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		if (sch__has_tres(load->leaf->names & load->uses, t) &&
-		    (entry[t].pinned > entry[t].quota || too_large(ledger, load, t)))
-			return false;
-	return true;
+	return sch__ledger_fits_idle(ledger, holder, load);
 }
 
 static bool is_within_share(const struct sch_ledger *ledger, const struct sch_quota_load *load)
@@ -637,30 +605,51 @@ static bool is_within_share(const struct sch_ledger *ledger, const struct sch_qu
 	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, load->leaf);
 
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		if (sch__has_tres(load->leaf->names & load->uses, t) && entry[t].used > entry[t].share)
+		if (sch__has_tres(load->leaf->names & load->uses, t) &&
+		    entry[t].used + load->amount[t] > entry[t].share)
 			return false;
-	return true;
+	return load->uses != 0;
 }
 
-static struct sch_job_standing find_standing(const struct sch_ledger *ledger,
-					     const struct sch_quota_load *load)
+struct sch_job_standing sch__ledger_standing(struct sch_ledger *ledger, const struct sch_quota_load *load,
+					     enum sch_standing_kind first)
 {
 	const struct sch_quota_holder *leaf = load->leaf;
 
 	if (!leaf || !leaf->guarantees)
 		return (struct sch_job_standing){SCH_BEYOND_QUOTA, leaf};
-	if (is_within(ledger, leaf, load->uses))
+	if (first == SCH_WITHIN_OWN_QUOTA && sch__ledger_has_room(ledger, leaf, load))
 		return (struct sch_job_standing){SCH_WITHIN_OWN_QUOTA, leaf};
-	if (load->pinned && !pinned_jobs_fit(ledger, load))
-		return (struct sch_job_standing){SCH_BEYOND_QUOTA, leaf};
-	for (const struct sch_quota_holder *above = leaf->parent; above->guarantees; above = above->parent)
-		if ((above->names & load->uses) && is_within(ledger, above, load->uses))
-			return (struct sch_job_standing){SCH_WITHIN_PARENT_QUOTA, above};
 	if (load->pinned)
-		return (struct sch_job_standing){SCH_IN_PLACE_OF_OWN, leaf};
-	if (ledger->has_shares && is_within_share(ledger, load))
+		return (struct sch_job_standing){SCH_BEYOND_QUOTA, leaf};
+	for (const struct sch_quota_holder *above = leaf->parent;
+	     first <= SCH_WITHIN_PARENT_QUOTA && above->guarantees; above = above->parent)
+		if ((above->names & load->uses) && sch__ledger_has_room(ledger, above, load))
+			return (struct sch_job_standing){SCH_WITHIN_PARENT_QUOTA, above};
+	if (first <= SCH_WITHIN_SHARE && ledger->has_shares && is_within_share(ledger, load))
 		return (struct sch_job_standing){SCH_WITHIN_SHARE, leaf};
 	return (struct sch_job_standing){SCH_BEYOND_QUOTA, leaf};
+}
+
+/* ---- BorrowTRES and LendTRES: in these, LOAD has been added to the ledger ---- */
+
+/* The lowest holder whose quota covers all that its jobs use; NULL if there is none. */
+static const struct sch_quota_holder *covering_holder(const struct sch_ledger *ledger,
+						      const struct sch_quota_load *load)
+{
+	for (const struct sch_quota_holder *holder = load->leaf; holder->guarantees;
+	     holder = holder->parent) {
+		const struct sch_ledger_entry *entry = sch__ledger_at(ledger, holder);
+		uint32_t counted = holder->names & load->uses;
+		bool covers = counted != 0;
+
+		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
+			if (sch__has_tres(counted, t) && entry[t].used + entry[t].kept_below > entry[t].quota)
+				covers = false;
+		if (covers)
+			return holder;
+	}
+	return NULL;
 }
 
 /* Only up to TOP: the limits above the holder within whose quota a job is do not bind it. */
@@ -693,11 +682,7 @@ static bool exceeds_all_that_is_lent(const struct sch_ledger *ledger, const stru
 static uint32_t find_refusal(const struct sch_ledger *ledger, const struct sch_quota_load *load,
 			     bool is_placed)
 {
-	if (load->pinned && !pinned_jobs_fit(ledger, load))
-		return REASON_AccountQuota;
-	struct sch_job_standing standing = find_standing(ledger, load);
-	const struct sch_quota_holder *top =
-	    standing.kind <= SCH_WITHIN_PARENT_QUOTA ? standing.holder : NULL;
+	const struct sch_quota_holder *top = covering_holder(ledger, load);
 
 	if (borrows_too_much(ledger, load, top))
 		return REASON_AccountBorrowLimit;
@@ -715,25 +700,8 @@ static uint32_t find_refusal(const struct sch_ledger *ledger, const struct sch_q
 	return REASON_None;
 }
 
-struct sch_job_standing sch__ledger_standing(struct sch_ledger *ledger, const struct sch_quota_load *load)
-{
-	sch__ledger_add(ledger, load, 1);
-	struct sch_job_standing standing = find_standing(ledger, load);
-
-	sch__ledger_add(ledger, load, -1);
-	return standing;
-}
-
-int64_t sch__ledger_too_large(struct sch_ledger *ledger, const struct sch_quota_load *load, uint32_t t)
-{
-	sch__ledger_add(ledger, load, 1);
-	int64_t held = too_large(ledger, load, t);
-
-	sch__ledger_add(ledger, load, -1);
-	return held;
-}
-
-uint32_t sch__ledger_refusal(struct sch_ledger *ledger, const struct sch_quota_load *load, bool is_placed)
+uint32_t sch__ledger_refuses_loan(struct sch_ledger *ledger, const struct sch_quota_load *load,
+				  bool is_placed)
 {
 	if (!load->leaf)
 		return REASON_None;
@@ -744,22 +712,15 @@ uint32_t sch__ledger_refusal(struct sch_ledger *ledger, const struct sch_quota_l
 	return reason;
 }
 
-bool sch__ledger_fits_idle(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
-			   const struct sch_quota_load *load)
+uint32_t sch__ledger_refusal(struct sch_ledger *ledger, const struct sch_quota_load *load, bool is_placed)
 {
-	uint32_t uses = holder->names & load->uses;
+	if (!load->leaf)
+		return REASON_None;
+	bool has_room = sch__ledger_has_room(ledger, load->leaf, load);
 
-	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		if (sch__has_tres(uses, t) && load->amount[t] > sch__ledger_at(ledger, holder)[t].quota)
-			return false;
-	return uses != 0;
-}
-
-bool sch__ledger_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load)
-{
-	for (const struct sch_quota_holder *holder = load->leaf; holder && holder->guarantees;
-	     holder = holder->parent)
-		if (sch__ledger_fits_idle(ledger, holder, load))
-			return true;
-	return false;
+	if (has_room && load->leaf->guarantees)
+		return REASON_None;
+	if (!has_room && load->pinned)
+		return REASON_AccountQuota;
+	return sch__ledger_refuses_loan(ledger, load, is_placed);
 }

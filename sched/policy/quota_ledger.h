@@ -10,48 +10,45 @@
 
 #include "sched/state/account_quota.h"
 
-#define SCH_NOT_BORROWED INT64_MAX /* see sch__overdraft */
-
 /* One TRES of one holder. */
 struct sch_ledger_entry {
 	int64_t
 	    quota; /* effective; of the root: what the nodes in service have, and what jobs hold of the others */
 	int64_t share; /* with share_idle: the quota and its part of what others leave idle */
 	int64_t used, pinned;
+	int64_t safe;		      /* of USED: by the jobs on its homes; see homes.h */
 	int64_t staying;	      /* held by the running jobs of the state that are not leaving */
 	int64_t kept_below;	      /* idle, and not lent by the holders below it */
 	int64_t kept;		      /* the same with its own LendTRES */
 	int64_t unlent_below, unlent; /* the same two, idle or not */
 	bool knows_repayment, can_repay_exactly; /* see released_overdraft.c */
-	struct sch_size_count *sizes;		 /* of the jobs that may borrow; */
-	bool knows_sizes;			 /* until this is set, without those of the state */
 };
 
 struct sch_ledger {
 	const struct sch_state *st;
 	const struct sch_quota_tree *tree;
 	struct mu_arena *arena;
-	struct sch_ledger_entry *entry; /* see sch__ledger_at */
-	bool has_shares;		/* PreemptParameters=share_idle */
-	bool is_for_signals;
-	bool counts_nodes; /* see node_use.h */
-	struct sch_node_use *node_use;
-	uint32_t claimant;  /* in a trial: the job of which a task takes the place of a claim */
-	uint32_t any_gpu;   /* the bit of gres/gpu, if that has quotas */
-	uint32_t gpu_types; /* a bit for each TRES that is a type of GPU, */
+	struct sch_ledger_entry *entry;		 /* see sch__ledger_at */
+	bool has_shares;			 /* PreemptParameters=share_idle */
+	uint32_t any_gpu;			 /* the bit of gres/gpu, if that has quotas */
+	uint32_t gpu_types;			 /* a bit for each TRES that is a type of GPU, */
 	struct mu_bits type_nodes[SCH_TRES_MAX]; /* and the nodes that have it; in the arena */
 	uint32_t *only_gpu_type;		 /* by the order of partitions; see sch__ledger_estimate */
 	int64_t *lent;				 /* see borrowing.c */
-	int64_t *gpu_parts;			 /* these two: see uncounted_jobs.c; by holder */
-	bool knows_gpu_parts;
-	struct sch_known_home *homes;	    /* the latest answers of sch__ledger_home */
-	struct sch_released_covers *covers; /* see released_reclaim.c */
+	struct sch_known_leaf *leaves;		 /* the latest answers of sch__ledger_leaf */
+	struct sch_homes *homes;		 /* NULL until sch__homes_open */
+
+	/* For the rules of earlier releases, in released_*.c: */
+	bool is_for_signals, counts_nodes, knows_gpu_parts;
+	struct sch_node_use *node_use;
+	int64_t *gpu_parts; /* by holder */
+	struct sch_released_covers *covers;
 };
 
 /* NULL if no account has a quota. Costs a look at each holder and each class of nodes. The ledger is valid until the
  * state changes, and ends with ARENA. */
 struct sch_ledger *sch__ledger_open(const struct sch_state *st, struct mu_arena *arena);
-/* The same, but the victims that wait for their signal count as staying. */
+/* For released_victims.h: the same, but the victims that wait for their signal count as staying. */
 struct sch_ledger *sch__ledger_open_for_signals(const struct sch_state *st, struct mu_arena *arena);
 /* For released_reclaim.h: the quotas of top-level accounts are cut to what the nodes in service have. */
 struct sch_ledger *sch__ledger_open_with_shortfall(const struct sch_state *st, struct mu_arena *arena);
@@ -79,11 +76,16 @@ static inline uint32_t sch__gpu_quotas(const struct sch_ledger *ledger, const st
 
 /* ---- loads ---- */
 
-/* As sch__quota_home for the association of JOB. */
-const struct sch_quota_holder *sch__ledger_home(const struct sch_ledger *ledger, const struct sch_job *job);
+/* As sch__account_leaf for the association of JOB. */
+const struct sch_quota_holder *sch__ledger_leaf(const struct sch_ledger *ledger, const struct sch_job *job);
 /* The load of JOB with DEMAND. */
 void sch__ledger_load(const struct sch_ledger *ledger, const struct sch_job *job,
 		      const struct sch_demand *demand, struct sch_quota_load *ret);
+/* The load of the running JOB with all its components. It has no leaf if it holds nothing that has a quota. */
+void sch__running_load(const struct sch_ledger *ledger, const struct sch_job *job,
+		       struct sch_quota_load *ret);
+/* Stores what NODE has of each TRES. */
+void sch__node_amounts(const struct sch_ledger *ledger, const struct sch_node *node, int64_t *ret);
 /* The least that the pending JOB would hold in PART. GPUs of any type count as those of the partition's only type. */
 void sch__ledger_estimate(struct sch_ledger *ledger, const struct sch_job *job, const struct sch_part *part,
 			  struct sch_quota_load *ret);
@@ -106,8 +108,6 @@ size_t sch__ledger_options(struct sch_ledger *ledger, const struct sch_job *job,
 
 /* Adds LOAD to what is used, or with a SIGN of -1 takes it out. */
 void sch__ledger_add(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign);
-/* The same for the load of one job, whose size then counts too. */
-void sch__ledger_add_job(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign);
 /* The same for what is staying. */
 void sch__ledger_add_staying(struct sch_ledger *ledger, const struct sch_quota_load *load, int sign);
 /* The running job with LOAD no longer stays, because a job of the leaf TAKER reclaims it. A department above both keeps
@@ -119,11 +119,10 @@ bool sch__ledger_counts_as_gone(const struct sch_ledger *ledger, const struct sc
 
 /* ---- questions about a further job with LOAD ---- */
 
-/* Jobs go in this order. */
+/* Jobs go in this order. The first three have to fit on the homes of their holder. */
 enum sch_standing_kind {
 	SCH_WITHIN_OWN_QUOTA,
 	SCH_WITHIN_PARENT_QUOTA,
-	SCH_IN_PLACE_OF_OWN,   /* it refuses to borrow, and fits its quota beside the other such jobs */
 	SCH_IN_PLACE_OF_LOWER, /* the ledger does not know this one; see sched/backfill/lower_jobs.h */
 	SCH_WITHIN_SHARE,
 	SCH_BEYOND_QUOTA
@@ -135,18 +134,20 @@ struct sch_job_standing {
 	    *holder; /* the lowest that has room for the job; else its leaf, if any */
 };
 
-struct sch_job_standing sch__ledger_standing(struct sch_ledger *ledger, const struct sch_quota_load *load);
-/* Whether LOAD would fit the quota of HOLDER if no other job ran. */
+/* The first standing from FIRST on for which the amounts leave room. Only a search tells whether the homes do. */
+struct sch_job_standing sch__ledger_standing(struct sch_ledger *ledger, const struct sch_quota_load *load,
+					     enum sch_standing_kind first);
+/* Whether LOAD fits the quota of HOLDER beside the jobs on its homes. */
+bool sch__ledger_has_room(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			  const struct sch_quota_load *load);
+/* Whether it would if no other job ran. */
 bool sch__ledger_fits_idle(const struct sch_ledger *ledger, const struct sch_quota_holder *holder,
 			   const struct sch_quota_load *load);
-/* The same for its leaf or any account above that. */
-bool sch__ledger_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load);
 
-/* For a job that refuses to borrow, and would leave its account unable to give back what it borrows of TRES T: what the
- * account's jobs hold that are larger than that excess. Otherwise 0. */
-int64_t sch__ledger_too_large(struct sch_ledger *ledger, const struct sch_quota_load *load, uint32_t t);
-
-/* Why the job may not start, whatever is free; else REASON_None. IS_PLACED: nodes have been found for it. */
+/* Why BorrowTRES or LendTRES keep the job from starting off its account's homes; else REASON_None. IS_PLACED: nodes have been found for it. */
+uint32_t sch__ledger_refuses_loan(struct sch_ledger *ledger, const struct sch_quota_load *load,
+				  bool is_placed);
+/* The same on any nodes. */
 uint32_t sch__ledger_refusal(struct sch_ledger *ledger, const struct sch_quota_load *load, bool is_placed);
 
 static inline bool sch__is_quota_reason(uint32_t reason)

@@ -241,6 +241,8 @@ void sch__quota_setup(struct sch_state *st)
 	for (uint32_t i = 0; i < st->accounts.tree_count; i++)
 		numbers |= quota_numbers(st->accounts.tree[i]);
 	if (!numbers) {
+		for (uint32_t i = 0; i < st->part_count; i++)
+			mu_map_clear(&st->part[i]->by_assoc);
 		sch__quota_tree_free(st);
 		return;
 	}

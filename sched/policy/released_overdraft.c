@@ -3,22 +3,6 @@
 
 #include "proto/base/map_walk.h"
 #include "sched/policy/subset_sum.h"
-#include "sched/state/het_lookup.h"
-
-static struct sch_quota_load load_of_components(const struct sch_ledger *ledger, const struct sch_job *job)
-{
-	struct sch_quota_load sum = {0};
-
-	for (uint32_t k = 0; k < sch__het_size(job); k++) {
-		const struct sch_job *component = sch__het_part(ledger->st, job, k);
-		const struct sch_holding *holding =
-		    component ? sch__quota_holding(ledger->tree, component) : NULL;
-
-		if (holding)
-			sch__load_merge(ledger, &sum, &holding->load);
-	}
-	return sum;
-}
 
 /* What HOLDER's jobs that are not leaving hold of TRES T, and in AMOUNTS that of each one that may go. */
 static int64_t list_amounts(struct sch_ledger *ledger, const struct sch_quota_holder *holder, uint32_t t,
@@ -43,7 +27,7 @@ static int64_t list_amounts(struct sch_ledger *ledger, const struct sch_quota_ho
 				continue;
 			staying += holding->load.amount[t];
 			if (holding->job->het_count)
-				whole = load_of_components(ledger, holding->job);
+				sch__running_load(ledger, holding->job, &whole);
 			if (borrows && !whole.pinned && !holding->job->het_offset)
 				mu_buf_add(amounts, &whole.amount[t], sizeof(int64_t));
 		}
@@ -69,26 +53,22 @@ static bool can_repay_exactly(struct sch_ledger *ledger, const struct sch_quota_
 	return entry->can_repay_exactly;
 }
 
-int64_t sch__released_overdraft(struct sch_ledger *ledger, const struct sch_quota_holder *holder,
-				const struct sch_quota_load *victim, enum sch_standing_kind taker)
+bool sch__released_may_take(struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			    const struct sch_quota_load *victim)
 {
-	bool against_share = taker == SCH_WITHIN_SHARE || (taker == SCH_BEYOND_QUOTA && ledger->has_shares &&
-							   sch__since(ledger->st, SCH_LEVEL_QUOTA_GUARANTEE));
 	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, holder);
-	int64_t least = SCH_NOT_BORROWED;
 
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++) {
-		int64_t borrowed = entry[t].staying - (against_share ? entry[t].share : entry[t].quota);
+		int64_t borrowed = entry[t].staying - entry[t].quota;
 
 		if (!sch__has_tres(holder->names & victim->uses, t) || borrowed <= 0)
 			continue;
 		if (victim->amount[t] <= borrowed)
-			return 0;
+			return true;
 		if (!sch__since(ledger->st, SCH_LEVEL_QUOTA_GUARANTEE) && borrowed <= holder->item[t].pinned)
 			continue;
-		if (!against_share && victim->amount[t] - borrowed < least &&
-		    !can_repay_exactly(ledger, holder, t))
-			least = victim->amount[t] - borrowed;
+		if (!can_repay_exactly(ledger, holder, t))
+			return true;
 	}
-	return least;
+	return false;
 }

@@ -7,8 +7,8 @@
 
 #include "sched/policy/quota_ledger.h"
 
-/* As sch__overdraft, for HOLDER alone, which has a quota of something that VICTIM uses. */
-int64_t sch__released_overdraft(struct sch_ledger *ledger, const struct sch_quota_holder *holder,
-				const struct sch_quota_load *victim, enum sch_standing_kind taker);
+/* Whether HOLDER, which has a quota of something that VICTIM uses, has to give that job back. */
+bool sch__released_may_take(struct sch_ledger *ledger, const struct sch_quota_holder *holder,
+			    const struct sch_quota_load *victim);
 
 #endif

@@ -247,27 +247,12 @@ static const struct cover *cover_of(struct sch_ledger *ledger, const struct sch_
 	return bsearch(&key, ledger->covers->v, ledger->covers->count, sizeof key, by_job_id);
 }
 
-const struct sch_quota_holder *sch__released_cover(struct sch_ledger *ledger, const struct sch_job *job)
-{
-	const struct sch_quota_holder *highest = NULL;
-
-	for (uint32_t k = 0; k < sch__het_size(job); k++) {
-		const struct cover *cover = cover_of(ledger, job, k);
-
-		if (cover && !cover->by)
-			return NULL;
-		if (cover && (!highest || cover->by->depth < highest->depth))
-			highest = cover->by;
-	}
-	return highest;
-}
-
 /* Whether JOB borrows what a job of the account that reclaims it could take. */
 static bool yields(struct sch_ledger *ledger, const struct sch_job *job)
 {
 	const struct sch_assoc *account =
 	    sch__assoc_at(ledger->st, sch__text(job->run->reclaim.account), NULL, NULL);
-	const struct sch_quota_holder *home = sch__quota_home(ledger->tree, account);
+	const struct sch_quota_holder *home = sch__account_leaf(ledger->tree, account);
 
 	for (uint32_t k = 0; k < sch__het_size(job); k++) {
 		const struct cover *cover = cover_of(ledger, job, k);
@@ -288,7 +273,7 @@ static bool has_lost_its_right(struct sch_ledger *ledger, const struct sch_job *
 	if (!part || by->het_count)
 		return false;
 	sch__ledger_estimate(ledger, by, part, &load);
-	return !sch__ledger_could_cover(ledger, &load);
+	return !sch__released_could_cover(ledger, &load);
 }
 
 size_t sch__released_victims_to_spare(const struct sch_state *st, struct mu_arena *arena,
@@ -308,4 +293,13 @@ size_t sch__released_victims_to_spare(const struct sch_state *st, struct mu_aren
 			(*ret)[count++] = job;
 	}
 	return count;
+}
+
+bool sch__released_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load)
+{
+	for (const struct sch_quota_holder *holder = load->leaf; holder && holder->guarantees;
+	     holder = holder->parent)
+		if ((holder->names & load->uses) && sch__ledger_fits_idle(ledger, holder, load))
+			return true;
+	return false;
 }

@@ -3,15 +3,14 @@
  * All quotas are cut in proportion to the nodes in service. Each is then filled with running jobs, from the leaves up:
  * first those that refuse to borrow, then those that a quota further down covers, then the others from the oldest on. If
  * that leaves a rest, the first job that does not fit takes the place of smaller ones where this fills the quota exactly.
- * A job that is covered in this way is not chosen as a victim, and is spared if it waits for its signal. */
+ * A job that is covered in this way is spared if it waits for its signal. */
 #ifndef SCHED_POLICY_RELEASED_RECLAIM_H
 #define SCHED_POLICY_RELEASED_RECLAIM_H
 
 #include "sched/policy/quota_ledger.h"
 
-/* The holder whose quota covers the running JOB, so that only the accounts below it may reclaim that; NULL if none does.
- * The first call for a ledger costs a look at each running job. */
-const struct sch_quota_holder *sch__released_cover(struct sch_ledger *ledger, const struct sch_job *job);
+/* Whether LOAD would fit the quota of its leaf, or of an account above that, if no other job ran. */
+bool sch__released_could_cover(const struct sch_ledger *ledger, const struct sch_quota_load *load);
 
 /* Returns their number, and the list in ARENA. The state must have quotas. */
 size_t sch__released_victims_to_spare(const struct sch_state *st, struct mu_arena *arena,

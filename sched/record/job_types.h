@@ -174,6 +174,7 @@ struct sch_run {
 	uint32_t end_cause;			/* as in JobRow */
 	int64_t lost_run_usec;			/* as in JobRow */
 	struct sch_str *failed_node;
+	Mu__RunHomes *homes;	     /* as in JobRow; may be NULL */
 	struct sch_holding *holding; /* see sched/state/account_quota.h; may be NULL */
 	struct sch_alloc *alloc;     /* first: the batch host */
 	uint32_t alloc_count, open;  /* open: neither released nor lost */

@@ -152,9 +152,9 @@ static bool is_of_other_quota(const struct sch_state *st, uint32_t assoc, const 
 	if (job->assoc == assoc)
 		return false;
 	const struct sch_quota_holder *home =
-	    sch__quota_home(st->accounts.quotas, sch__assoc(st, job->assoc));
+	    sch__account_leaf(st->accounts.quotas, sch__assoc(st, job->assoc));
 
-	return home->guarantees && home != sch__quota_home(st->accounts.quotas, sch__assoc(st, assoc));
+	return home->guarantees && home != sch__account_leaf(st->accounts.quotas, sch__assoc(st, assoc));
 }
 
 /* Whether N has a job under another quota than that of ASSOC. It becomes free only if both accounts have borrowed. */

@@ -269,6 +269,7 @@ static bool what_counts(const Mu__Event *e, uint32_t job, struct mu_arena *arena
 		d.n_resume = all->n_resume, d.resume = all->resume;
 		d.n_idle_gpus = all->n_idle_gpus, d.idle_gpus = all->idle_gpus;
 		d.n_borrowers = all->n_borrowers, d.borrowers = all->borrowers;
+		d.n_homes = all->n_homes, d.homes = all->homes;
 		d.n_service = all->n_service, d.service = all->service;
 	} else {
 		ROOM(Mu__Start, start);

@@ -109,6 +109,7 @@ static const struct {
     {"JobRow", "errand_node", NODE},
     {"JobRow", "part_qos", QOS},
     {"JobRow", "reclaimed_for", ACCOUNT},
+    {"RunHomes", "part_node", NODE},
     {"InterruptedRun", "partition", PART},
     {"InterruptedRun", "reservation", RESV},
     {"JobRow", "depend_state", KEPT},

@@ -34,7 +34,7 @@ void sch__quota_tree_clear(struct sch_state *st, struct sch_quota_tree *tree)
 	mu_map_clear(&tree->by_assoc);
 	mu_map_clear(&tree->by_start);
 	mu_map_clear(&tree->leaving);
-	*tree = (struct sch_quota_tree){.queued = tree->queued, .queued_pinned = tree->queued_pinned};
+	*tree = (struct sch_quota_tree){0};
 }
 
 void sch__quota_tree_free(struct sch_state *st)
@@ -44,8 +44,6 @@ void sch__quota_tree_free(struct sch_state *st)
 	if (!tree)
 		return;
 	sch__quota_tree_clear(st, tree);
-	mu_map_clear(&tree->queued);
-	mu_map_clear(&tree->queued_pinned);
 	sch__free(st, tree, sizeof(*tree));
 	st->accounts.quotas = NULL;
 }
@@ -68,7 +66,7 @@ static struct sch_quota_holder *leaf_of(struct sch_quota_holder *holder)
 	return holder->rest ? holder->rest : holder;
 }
 
-struct sch_quota_holder *sch__quota_home(const struct sch_quota_tree *tree, const struct sch_assoc *assoc)
+struct sch_quota_holder *sch__account_leaf(const struct sch_quota_tree *tree, const struct sch_assoc *assoc)
 {
 	return leaf_of(nearest_holder(tree, assoc));
 }
@@ -121,7 +119,6 @@ void sch__quota_load(const struct sch_state *st, const struct sch_job *job, cons
 	ret->uses = 0;
 	ret->leaf = NULL;
 	ret->home = NULL;
-	ret->has_claim = job->plan_claim && !job->tasks;
 	ret->pinned = sch__refuses_to_borrow(st, job);
 	for (uint32_t t = 0; t < tree->tres_count; t++) {
 		ret->amount[t] = demand->v[tree->tres[t]];
@@ -142,18 +139,6 @@ static void count(const struct sch_quota_tree *tree, const struct sch_quota_load
 		}
 }
 
-static void count_mark(const struct sch_holding *holding, int sign)
-{
-	struct sch_quota_holder *leaf = holding->load.leaf;
-
-	if (holding->load.pinned)
-		return;
-	if (holding->is_marked)
-		leaf->marked += (uint32_t)sign;
-	else
-		leaf->unmarked += (uint32_t)sign;
-}
-
 void sch__quota_hold(struct sch_state *st, struct sch_job *job, const struct sch_assoc *assoc,
 		     const struct sch_demand *demand, int64_t end_usec)
 {
@@ -162,7 +147,6 @@ void sch__quota_hold(struct sch_state *st, struct sch_job *job, const struct sch
 				    .assoc = assoc,
 				    .load.job = job,
 				    .end_usec = end_usec,
-				    .is_marked = job->run->above_quota,
 				    .leaving = job->run->preempt_end_usec || job->run->reclaim.due_usec};
 	uint8_t key[PAIR_KEY];
 
@@ -173,7 +157,6 @@ void sch__quota_hold(struct sch_state *st, struct sch_job *job, const struct sch
 
 	*holding = found;
 	job->run->holding = holding;
-	count_mark(holding, 1);
 	count(tree, &holding->load, 1);
 	sch__pair_key(key, job->start_usec, job->id);
 	mu_map_put(&tree->by_start, key, sizeof key, holding);
@@ -194,22 +177,19 @@ void sch__quota_release(struct sch_state *st, const struct sch_job *job)
 	if (!holding)
 		return;
 	count(tree, &holding->load, -1);
-	count_mark(holding, -1);
 	sch__pair_key(key, holding->end_usec, job->id);
 	mu_map_del(&holding->load.leaf->by_end, key, sizeof key);
 	mu_map_del_u64(&tree->leaving, job->id);
 	free_holding(st, holding);
 }
 
-void sch__quota_note_mark(const struct sch_quota_tree *tree, const struct sch_job *job)
+void sch__run_set_homes(struct sch_run *run, const Mu__RunHomes *homes)
 {
-	struct sch_holding *holding = job->run->holding;
+	Mu__RunHomes *copy = homes ? sch__copy_message(&homes->base) : NULL;
 
-	if (!holding)
-		return;
-	count_mark(holding, -1);
-	holding->is_marked = true;
-	count_mark(holding, 1);
+	if (run->homes)
+		mu__run_homes__free_unpacked(run->homes, NULL);
+	run->homes = copy;
 }
 
 const struct sch_holding *sch__quota_holding(const struct sch_quota_tree *tree, const struct sch_job *job)
@@ -217,10 +197,9 @@ const struct sch_holding *sch__quota_holding(const struct sch_quota_tree *tree, 
 	return job->run ? job->run->holding : NULL;
 }
 
-void sch__quota_index_queued(struct sch_state *st, struct sch_job *job, const struct sch_assoc *assoc,
+void sch__quota_index_queued(struct sch_part *part, struct sch_job *job, const struct sch_assoc *assoc,
 			     bool present)
 {
-	struct sch_quota_tree *tree = st->accounts.quotas;
 	uint8_t key[SCH_QUOTA_QUEUE_KEY];
 
 	if (!assoc || !assoc->parent)
@@ -228,14 +207,10 @@ void sch__quota_index_queued(struct sch_state *st, struct sch_job *job, const st
 	mu_put_be32(key, assoc->parent->row->id);
 	mu_put_be32(key + 4, assoc->row->id);
 	mu_put_be64(key + 8, job->queue_key);
-	if (!present) {
-		mu_map_del(&tree->queued, key, sizeof key);
-		mu_map_del(&tree->queued_pinned, key, sizeof key);
-		return;
-	}
-	mu_map_put(&tree->queued, key, sizeof key, job);
-	if (job->borrow_choice == SCH_BORROW_NO)
-		mu_map_put(&tree->queued_pinned, key, sizeof key, job);
+	if (present)
+		mu_map_put(&part->by_assoc, key, sizeof key, job);
+	else
+		mu_map_del(&part->by_assoc, key, sizeof key);
 }
 
 const struct sch_job *sch__quota_next_queued(const struct mu_map *jobs, uint8_t *key, size_t prefix)

@@ -1,5 +1,5 @@
 /* sched/state/account_quota.h: the accounts that have a quota (QuotaTRES), and the jobs that count under them. All of it
- * is derived from rows, and exists only while some account has a quota. deploy/docs/quotas.md has the rules.
+ * is derived from rows, and exists only while some account has a quota. muster-quotas(7) has the rules.
  *
  * These quotas are unrelated to the users' shares of the controller (log/ctld/runtime/quota.def).
  *
@@ -22,10 +22,9 @@ struct sch_quota_holder {
 	struct sch_quota_holder *parent; /* NULL for the root */
 	struct sch_quota_holder *rest;	 /* NULL for a leaf */
 	uint32_t index, depth;
-	uint32_t names;		   /* a bit for each TRES of which it has a quota */
-	bool guarantees;	   /* false for the root and its rest, which nobody was promised */
-	uint32_t marked, unmarked; /* of a leaf: its holdings that may borrow, by sch_run.above_quota */
-	struct mu_map by_end;	   /* of a leaf: its holdings by be64 expected end, be32 job */
+	uint32_t names;	      /* a bit for each TRES of which it has a quota */
+	bool guarantees;      /* false for the root and its rest, which nobody was promised */
+	struct mu_map by_end; /* of a leaf: its holdings by be64 expected end, be32 job */
 	struct sch_quota_item item[];
 };
 
@@ -34,13 +33,10 @@ struct sch_quota_load {
 	struct sch_quota_holder *leaf; /* NULL: quotas do not apply to the job */
 	uint32_t uses;		       /* a bit for each amount above 0 */
 	bool pinned;		       /* the job refuses to borrow */
-	const struct sch_quota_holder
-	    *covered_by;	   /* only sch__running_load sets it; see sch__released_cover */
-	const struct sch_job *job; /* if it runs */
-	/* sch__running_load sets these two for a job on GPU nodes that has no leaf; see sched/policy/uncounted_jobs.h. */
-	const struct sch_quota_holder *home;
+	/* The next three are only for sched/policy/released_victims.h. */
+	const struct sch_job *job;
+	const struct sch_quota_holder *home; /* these two: see released_uncounted.h */
 	int64_t gpu_parts;
-	bool has_claim; /* of a pending job */
 	int64_t amount[SCH_TRES_MAX];
 };
 
@@ -50,7 +46,6 @@ struct sch_holding {
 	const struct sch_assoc *assoc; /* may be NULL */
 	int64_t end_usec;
 	bool leaving; /* it is preempted or reclaimed already */
-	bool is_marked;
 	struct sch_quota_load load;
 };
 
@@ -65,24 +60,22 @@ struct sch_quota_tree {
 	struct mu_map by_assoc; /* holders by the ID of their association */
 	struct mu_map by_start; /* holdings by be64 start, be32 job */
 	struct mu_map leaving;	/* holdings by job ID */
-	/* The jobs in the queues, and those of them that refuse to borrow, by be32 ID of the account's association,
-	 * be32 ID of their own, be64 queue key. */
-	struct mu_map queued, queued_pinned;
 };
+/* The key of sch_part.by_assoc: be32 ID of the account's association, be32 ID of the job's own, be64 queue key. */
 enum {
 	SCH_QUOTA_KEY_ACCOUNT = 4,
 	SCH_QUOTA_KEY_ASSOC = 8,
 	SCH_QUOTA_QUEUE_KEY = 16
 }; /* bytes of such a key */
 
-/* Frees the holders and holdings. The queued jobs stay. */
+/* Frees the holders and holdings. */
 void sch__quota_tree_clear(struct sch_state *st, struct sch_quota_tree *tree);
 /* Frees the state's tree, if it has one. */
 void sch__quota_tree_free(struct sch_state *st);
 size_t sch__quota_holder_size(const struct sch_quota_tree *tree);
 
 /* The leaf for the jobs of ASSOC, which may be NULL, if they use a TRES that its nearest holder names. */
-struct sch_quota_holder *sch__quota_home(const struct sch_quota_tree *tree, const struct sch_assoc *assoc);
+struct sch_quota_holder *sch__account_leaf(const struct sch_quota_tree *tree, const struct sch_assoc *assoc);
 /* The same if they use the TRES of the mask USES, which is not empty. */
 struct sch_quota_holder *sch__quota_leaf(const struct sch_quota_tree *tree, const struct sch_assoc *assoc,
 					 uint32_t uses);
@@ -101,12 +94,13 @@ void sch__quota_load(const struct sch_state *st, const struct sch_job *job, cons
 void sch__quota_hold(struct sch_state *st, struct sch_job *job, const struct sch_assoc *assoc,
 		     const struct sch_demand *demand, int64_t end_usec);
 void sch__quota_release(struct sch_state *st, const struct sch_job *job);
-/* Call this when JOB has got sch_run.above_quota. */
-void sch__quota_note_mark(const struct sch_quota_tree *tree, const struct sch_job *job);
-void sch__quota_index_queued(struct sch_state *st, struct sch_job *job, const struct sch_assoc *assoc,
+void sch__quota_index_queued(struct sch_part *part, struct sch_job *job, const struct sch_assoc *assoc,
 			     bool present);
 
-/* The first job of JOBS, which is one of the tree's maps of queued jobs, after all keys that begin with the PREFIX bytes
+/* Stores a copy of HOMES, which may be NULL. */
+void sch__run_set_homes(struct sch_run *run, const Mu__RunHomes *homes);
+
+/* The first job of JOBS, which is a sch_part.by_assoc, after all keys that begin with the PREFIX bytes
  * of KEY. Stores its key there. NULL at the end. A key of zeros is ahead of all. */
 const struct sch_job *sch__quota_next_queued(const struct mu_map *jobs, uint8_t *key, size_t prefix);
 

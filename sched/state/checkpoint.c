@@ -1,8 +1,10 @@
 /* sched/state/checkpoint.c: see checkpoint.h. */
 #include "sched/state/checkpoint.h"
 
+#include "proto/base/map_walk.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/plan.h"
 
 /* A job that reports a checkpoint in every run and then fails must still end some day. */
 enum { FORGIVEN_FAILURES_MAX = 1000 };
@@ -17,6 +19,22 @@ static void forgive_failures(const struct sch_state *st, struct sch_job *j)
 		return;
 	recovery->forgiven_failures += recovery->retries_used + recovery->hang_requeues;
 	recovery->retries_used = recovery->hang_requeues = 0;
+}
+
+/* A job that waits for held nodes may be able to reclaim a run that has less to lose now. */
+static void wake_for_held_nodes(struct sch_state *st)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	mu_map_walk_from_u64(&walk, &st->plans, 0);
+	for (const struct sch_job *job; st->accounts.quotas && (job = mu_map_walk_next_u64(&walk, &id));) {
+		if (sch__is_open_ended(st, job->plan_start_usec) &&
+		    sch__plan_binds(st, job, job->plan_start_usec)) {
+			sch__wake(st);
+			return;
+		}
+	}
 }
 
 void sch__checkpoint_record(struct sch_state *st, const struct sch_job *j, uint32_t sec, int64_t now_usec)
@@ -37,5 +55,7 @@ void sch__checkpoint_record(struct sch_state *st, const struct sch_job *j, uint3
 		part->run->checkpoint_sec = (uint32_t)saved_sec;
 		forgive_failures(st, part);
 		sch__touch(st, &part->rec);
+		if (!part->run->homes && sch__since(st, SCH_LEVEL_HOME_NODES))
+			wake_for_held_nodes(st);
 	}
 }

@@ -94,14 +94,14 @@ static void into_queues(struct sch_state *st, struct sch_job *j)
 	j->is_array_retry = j->array && sch__awaits_launch_retry(j);
 	if (j->is_array_retry)
 		j->array->retries++;
-	if (st->accounts.quotas)
-		sch__quota_index_queued(st, j, sch__assoc(st, j->assoc), true);
 	for (uint32_t i = 0; i < j->shape->part_count; i++) {
 		struct sch_part *p = sch__part(st, j->shape->part[i]->text);
 		if (!p)
 			continue;
 		uint64_t key = sch__queue_key_in(st, j, p);
 		mu_map_put_u64(&p->queue, key, j);
+		if (st->accounts.quotas)
+			sch__quota_index_queued(p, j, sch__assoc(st, j->assoc), true);
 		if (key != j->queue_key)
 			mu_map_put_u64(&p->own_keys, j->id, (void *)(uintptr_t)key);
 	}
@@ -186,9 +186,9 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 			continue;
 		uint64_t own = p->own_keys.count ? (uintptr_t)mu_map_del_u64(&p->own_keys, j->id) : 0;
 		mu_map_del_u64(&p->queue, own ? own : j->queue_key);
+		if (st->accounts.quotas)
+			sch__quota_index_queued(p, j, sch__assoc(st, j->assoc), false);
 	}
-	if (st->accounts.quotas)
-		sch__quota_index_queued(st, j, sch__assoc(st, j->assoc), false);
 	if (j->is_array_retry)
 		j->array->retries--;
 	j->is_array_retry = false;

@@ -250,6 +250,7 @@ void sch__rec_free(struct sch_state *st, struct sch_rec *rec)
 		struct sch_part *p = (struct sch_part *)rec;
 		mu_map_clear(&p->queue);
 		mu_map_clear(&p->own_keys);
+		mu_map_clear(&p->by_assoc);
 		mu_map_clear(&p->unsettled);
 		mu_bits_free(&p->nodes);
 		mu__partition_row__free_unpacked(p->row, NULL);

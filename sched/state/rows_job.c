@@ -99,6 +99,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, backfilled, run->backfilled);
 	SCH_SET(row, preferred, run->preferred);
 	SCH_SET(row, above_quota, run->above_quota);
+	row->homes = run->homes;
 	SCH_SET(row, pending_signal, run->pending_signal);
 	SCH_SET(row, signal_seq, run->signal_seq);
 	SCH_SET(row, signal_flags, run->signal_flags);
@@ -351,6 +352,7 @@ static void run_free(struct sch_state *st, struct sch_run *run)
 	if (run->next)
 		sch__job_free(st, run->next);
 	sch__str_drop(st, &run->reclaim.account);
+	sch__run_set_homes(run, NULL);
 	sch__str_drop(st, &run->interrupted.partition);
 	sch__str_drop(st, &run->interrupted.reservation);
 	mu_pool_put(&st->run_pool, run);
@@ -408,6 +410,7 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->backfilled = row->backfilled;
 	run->preferred = row->preferred;
 	run->above_quota = row->above_quota;
+	sch__run_set_homes(run, row->homes);
 	run->pending_signal = row->pending_signal;
 	run->signal_seq = row->signal_seq;
 	run->signal_flags = row->signal_flags;

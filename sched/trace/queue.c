@@ -31,11 +31,8 @@ struct sch_fact sch__trace_route(const struct sch_job *job, const struct sch_sco
 		return (struct sch_fact){.cause = TRACE_WITHIN_SHARE};
 	if (rights->victims != SCH_NO_VICTIMS) {
 		const struct sch_assoc *owner = rights->standing.holder->assoc;
-		bool has_room = rights->standing.kind == SCH_WITHIN_OWN_QUOTA ||
-				rights->standing.kind == SCH_WITHIN_PARENT_QUOTA;
+		bool has_room = rights->victims == SCH_BORROWING_JOBS;
 
-		if (rights->victims != SCH_BORROWING_JOBS)
-			has_room = false;
 		return (struct sch_fact){has_room ? TRACE_WITHIN_QUOTA : TRACE_IN_PLACE_OF_OWN,
 					 .name = owner ? owner->row->account : NULL};
 	}
@@ -162,10 +159,7 @@ void sch__trace_queue(struct sch_cycle *c, const struct sch_placement *p, struct
 		sch__fact(facts,
 			  (struct sch_fact){TRACE_FIRST_IN_QUEUE, .name = s.own.part->row->conf->name});
 	if (!route.cause && s.own.job->priority == SCH_PRIORITY_FIRST)
-		sch__fact(facts,
-			  (struct sch_fact){.cause = sch__was_reclaimed_with_checkpoint(c->st, s.own.job)
-							 ? TRACE_HAD_CHECKPOINT
-							 : TRACE_RESUMED});
+		sch__fact(facts, (struct sch_fact){.cause = TRACE_RESUMED});
 	if (!route.cause)
 		add_next_job(&s);
 	if (p->limit_sec) {

@@ -41,11 +41,13 @@ static const char *work_of(const struct survey *s, const struct sch_victim *v)
 	}
 	uint64_t count = (uint64_t)(held.gpus ? held.gpus : held.cpus);
 
-	mu_span_print(v->size ? (int64_t)(v->work / v->size) : 0, 0, span);
+	mu_span_print(v->lost_sec, 0, span);
 	mu_buf_printf(&text, "%s on %" PRIu64 " %s%s", span, count, held.gpus ? "GPU" : "CPU",
 		      why_plural(count));
 	if (sch__work_unsaved_since(v->job) > sch__run_since(v->job))
 		mu_buf_str(&text, " since the last logged checkpoint");
+	if (v->work > v->size * (uint64_t)v->lost_sec)
+		mu_buf_str(&text, ", with its protection after earlier reclaims on top");
 	if (!held.gpus && v->held_count && v->held[0].alloc->node->gpus)
 		mu_buf_str(&text, ", counted as that share of the node's GPUs");
 	return mu_arena_strdup(s->c->arena, (const char *)text.data);
@@ -100,11 +102,7 @@ static struct sch_fact why_ranked_higher(const struct survey *s, const struct sc
 			      *other_part = sch__part(s->st, sch__text(other->partition));
 	const struct sch_qos *qos = sch__qos(s->st, sch__text(own->qos)),
 			     *other_qos = sch__qos(s->st, sch__text(other->qos));
-	int64_t last_until = sch__reclaim_terms(s->st, own).goes_last_until_usec;
 
-	if (last_until > s->c->now_usec &&
-	    sch__reclaim_terms(s->st, other).goes_last_until_usec <= s->c->now_usec)
-		return (struct sch_fact){TRACE_PROTECTED, .time_usec = last_until};
 	if (part && other_part && sch__tier(part) > sch__tier(other_part))
 		return (struct sch_fact){TRACE_HIGHER_RANK, .name = "PriorityTier"};
 	if (qos && other_qos && qos->row->priority > other_qos->row->priority)
@@ -147,7 +145,7 @@ static struct sch_fact why_spared(const struct survey *s, const struct sch_victi
 		return (struct sch_fact){.cause = TRACE_NO_ROOM_GAINED};
 	if (s->found->rights.takes_held_nodes && !sch__has_passed(s->st, v, &s->found->who))
 		return (struct sch_fact){.cause = TRACE_STARTED_BEFORE_HOLD};
-	if (v->overdraft > s->costliest->overdraft)
+	if (!was_useful && !sch__may_take(s->c, &s->found->rights, v))
 		return (struct sch_fact){TRACE_BEYOND_BORROWED, .name = sch__text(v->job->account)};
 	if (!was_useful)
 		return (struct sch_fact){TRACE_NOT_LOWER, .name = class_of(s, v->job)};
@@ -198,7 +196,7 @@ static struct sch_fact why_no_candidate(const struct survey *s, const struct sch
 		return (struct sch_fact){.cause =
 					     sch__rare(job)->resv ? TRACE_IN_RESERVATION : TRACE_LEAVING};
 	bool is_teammate = s->found->rights.victims == SCH_BORROWING_AND_LOWER_JOBS &&
-			   sch__ledger_home(s->c->ledger, job) == s->found->rights.standing.holder;
+			   sch__ledger_leaf(s->c->ledger, job) == s->found->rights.standing.holder;
 
 	if (s->reclaims && !is_teammate && sch__refuses_to_borrow(s->st, job))
 		return (struct sch_fact){.cause = TRACE_NEVER_BORROWS};

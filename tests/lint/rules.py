@@ -28,6 +28,7 @@ READS_STORED_DATA = {
     "exec/run/released_record": "the records of runs in a node's spool",
     "proto/layout/released_request": "the rows of old jobs",
     "proto/schema/released_text": "the messages in old rows",
+    "sched/policy/released_homes": "the rows of runs without homes",
     "log/tools/archive/auditor": "archives, with the programs of their releases",
     "query/store/deleted": "the deleted rows of old positions",
 }

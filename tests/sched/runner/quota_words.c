@@ -5,12 +5,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "sched/policy/borrowing.h"
+#include "sched/backfill/victim_list.h"
+#include "sched/quota_report.h"
 #include "sched/state/account.h"
 
 bool story_is_borrowing(struct story *s, uint32_t id)
 {
-	return sch__is_borrowing(sch__ledger_open(s->h.st, &s->arena), sch__job(s->h.st, id));
+	return sch_quota_report_job(sch_quota_report(s->h.st, &s->arena), id) == SCH_QUOTA_BORROWING;
+}
+
+static const char *homes_of(const Mu__QuotaUse *use)
+{
+	return use->homes ? use->homes : "-";
 }
 
 static bool expect_use(struct story *s, char **word, const Mu__QuotaUse *use)
@@ -30,22 +36,23 @@ static bool expect_use(struct story *s, char **word, const Mu__QuotaUse *use)
 			return wrong(s, "%s of %s is %" PRId64 " instead of %s", fields[i].key, word[0],
 				     fields[i].value, expected);
 	}
+	const char *homes = story_value(word, "homes");
+
+	if (homes && strcmp(homes, homes_of(use)) != 0)
+		return wrong(s, "the homes of %s are %s instead of %s", word[0], homes_of(use), homes);
 	return true;
 }
 
 bool expect_quota(struct story *s, char **word)
 {
-	const struct sch_assoc *assoc =
-	    word[0] && word[1] ? sch__assoc_at(s->h.st, word[0], NULL, NULL) : NULL;
 	Mu__QuotaUse **use = NULL;
 
-	if (!assoc)
+	if (!word[0] || !word[1])
 		return wrong(s, "name an account and a TRES");
-	struct sch_ledger *ledger = sch__ledger_open(s->h.st, &s->arena);
-	size_t count = sch__quota_uses(ledger, assoc, &use);
+	size_t count = sch_quota_report_all(sch_quota_report(s->h.st, &s->arena), &use);
 
 	for (size_t i = 0; i < count; i++)
-		if (strcmp(use[i]->tres, word[1]) == 0)
+		if (strcmp(use[i]->account, word[0]) == 0 && strcmp(use[i]->tres, word[1]) == 0)
 			return expect_use(s, word, use[i]);
 	return wrong(s, "%s has no quota of %s", word[0], word[1]);
 }
@@ -62,29 +69,31 @@ static void print_job(const struct story *s, struct sch_ledger *ledger, const st
 {
 	const struct sch_reclaim *reclaim = &job->run->reclaim;
 
-	printf("job %u %s %s", job->id, sch__is_borrowing(ledger, job) ? "yes" : "no",
+	printf("job %u %s %s", job->id,
+	       sch_quota_report_job(ledger, job->id) == SCH_QUOTA_BORROWING ? "yes" : "no",
 	       reclaim->account ? reclaim->account->text : "-");
 	print_time(s, reclaim->due_usec ? reclaim->due_usec : job->run->preempt_usec);
 	print_time(s, reclaim->due_usec ? reclaim->due_usec + reclaim->grace_sec * SCH_USEC
 					: job->run->preempt_end_usec);
+	for (const struct sch_alloc *a = job->run->alloc; a < job->run->alloc + job->run->alloc_count; a++)
+		if (a->node)
+			printf(" %s/%u/%" PRIu64 "/%" PRId64, a->name->text, a->cpus, a->mem_mib,
+			       sch__alloc_amounts(a).gpus);
 	putchar('\n');
 }
 
 bool show_quotas(struct story *s)
 {
 	const struct sch_state *st = s->h.st;
-	struct sch_ledger *ledger = sch__ledger_open(st, &s->arena);
+	struct sch_ledger *ledger = sch_quota_report(st, &s->arena);
+	Mu__QuotaUse **use = NULL;
+	size_t count = sch_quota_report_all(ledger, &use);
 	uint64_t id = 0;
 
-	for (uint32_t i = 0; i < st->accounts.tree_count; i++) {
-		Mu__QuotaUse **use = NULL;
-		size_t count = sch__quota_uses(ledger, st->accounts.tree[i], &use);
-
-		for (size_t k = 0; k < count; k++)
-			printf("quota %s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 "\n",
-			       st->accounts.tree[i]->row->account, use[k]->tres, use[k]->effective,
-			       use[k]->used, use[k]->borrowed, use[k]->lent);
-	}
+	for (size_t i = 0; i < count; i++)
+		printf("quota %s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %s\n", use[i]->account,
+		       use[i]->tres, use[i]->effective, use[i]->used, use[i]->borrowed, use[i]->lent,
+		       homes_of(use[i]));
 	for (const struct sch_job *job; (job = mu_map_next_u64(&st->living, id + 1, &id));)
 		print_job(s, ledger, job);
 	puts(".");

@@ -9,8 +9,10 @@ bool story_is_borrowing(struct story *s, uint32_t id);
 bool expect_quota(struct story *s, char **word);
 /* Prints these lines for tests/site/properties, and then a dot:
  *
- *	quota ACCOUNT TRES EFFECTIVE USED BORROWED LENT
- *	job ID yes|no ACCOUNT|- SIGNAL_TIME|- END_TIME|-	a running job: whether it borrows, and its reclaim */
+ *	quota ACCOUNT TRES EFFECTIVE USED BORROWED LENT HOMES|-
+ *	job ID yes|no ACCOUNT|- SIGNAL_TIME|- END_TIME|- NODE/CPUS/MIB/GPUS...
+ *
+ * The latter is for each running job: whether it borrows, its reclaim, and what it holds. */
 bool show_quotas(struct story *s);
 
 #endif

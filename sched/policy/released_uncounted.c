@@ -1,5 +1,5 @@
-/* sched/policy/uncounted_jobs.c: see uncounted_jobs.h. */
-#include "sched/policy/uncounted_jobs.h"
+/* sched/policy/released_uncounted.c: see released_uncounted.h. */
+#include "sched/policy/released_uncounted.h"
 
 #include "proto/base/map_walk.h"
 #include "sched/state/het_lookup.h"
@@ -34,7 +34,7 @@ static void add_component(const struct sch_ledger *ledger, const struct sch_job 
 		if (!a->node || !sch__has_gpus_with_quota(ledger, a->node))
 			continue;
 		if (!load->home)
-			load->home = sch__ledger_home(ledger, job);
+			load->home = sch__ledger_leaf(ledger, job);
 		load->gpu_parts += gpu_parts_of(a);
 	}
 }
@@ -97,10 +97,8 @@ static bool shares_exceed_quota(struct sch_ledger *ledger, const struct sch_quot
 bool sch__uncounted_is_borrowing(struct sch_ledger *ledger, const struct sch_quota_holder *taker,
 				 const struct sch_quota_load *load)
 {
-	if (!load->home || load->pinned || (taker && sch__holder_is_below(load->home, taker)))
+	if (!load->home || load->pinned || sch__holder_is_below(load->home, taker))
 		return false;
-	if (!taker)
-		taker = load->home->parent;
 	for (const struct sch_quota_holder *holder = load->home;
 	     holder->guarantees && !sch__holder_is_below(taker, holder); holder = holder->parent)
 		if (!load->gpu_parts || !shares_exceed_quota(ledger, holder))
