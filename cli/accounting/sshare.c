@@ -128,6 +128,11 @@ GET(quota_lent)
 {
 	mu_quota_print(c->share->quota, c->share->n_quota, MU_QUOTA_LENT, out);
 }
+GET(quota_homes)
+{
+	if (c->share->n_quota && c->share->quota[0]->homes)
+		mu_buf_str(out, c->share->quota[0]->homes);
+}
 
 static const struct cli_column columns[] = {
 #define MU_COLUMN_SHARE(name, width, left, getter, ...) {0, name, name, width, left ? COL_LEFT : 0, get_##getter},
@@ -329,7 +334,7 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	const char *users = cli_with_login_names(&c->arena, cli_args_value(args, OPT_share_users));
 	const char *text = cli_args_value(args, OPT_share_format);
 	if (!text && cli_args_has(args, OPT_share_quota))
-		text = "Account,QuotaTRES,QuotaEffective,QuotaUsed,QuotaBorrowed,QuotaLent";
+		text = "Account,QuotaTRES,QuotaEffective,QuotaUsed,QuotaBorrowed,QuotaLent,QuotaHomes";
 	if (!text)
 		text = mu_arena_printf(&c->arena, "Account,User,%sRawShares,NormShares,RawUsage,%s",
 				       cli_args_has(args, OPT_share_partition) ? "Partition," : "",

@@ -22,32 +22,15 @@ static bool has_quota_of(const struct doctor *d, const char *tres)
 	return false;
 }
 
-static bool has_gres(const Mu__NodeRow *node, const char *name, bool must_be_idle)
+static bool has_gpus(const Mu__NodeRow *node)
 {
 	for (size_t i = 0; i < node->n_gres; i++) {
 		const Mu__GresHave *gres = node->gres[i];
 
-		if (gres->name && strcmp(gres->name, name) == 0 &&
-		    gres->count > (must_be_idle ? gres->used : 0))
+		if (gres->name && strcmp(gres->name, "gpu") == 0 && gres->count)
 			return true;
 	}
 	return false;
-}
-
-static void warn_of_shares(struct doctor *d, const char *name)
-{
-	if (has_quota_of(d, mu_arena_printf(d->arena, "gres/%s", name)))
-		return;
-	for (size_t i = 0; i < d->nodes; i++) {
-		if (!has_gres(d->node[i], name, false))
-			continue;
-		report_warning(&d->report, CHECK_QUOTAS,
-			       "no quota counts gres/%s, so jobs that cannot be reclaimed, such as those of "
-			       "srun, can use it to keep any number of GPUs from their owners",
-			       name);
-		report_fix(&d->report, "add gres/%s to each account's QuotaTRES with sacctmgr", name);
-		return;
-	}
 }
 
 /* A partition with GPUs in which a job takes all memory of its nodes unless it asks for less; NULL if there is none. */
@@ -63,7 +46,7 @@ static const char *partition_without_memory_default(const struct doctor *d)
 	uint64_t per_gpu = mu_cluster_job_default(config, MU_PARTITION_EXTRA_DefMemPerGPU);
 
 	for (size_t i = 0; i < d->nodes; i++)
-		if (has_gres(d->node[i], "gpu", false))
+		if (has_gpus(d->node[i]))
 			mu_map_put(&gpu_nodes, d->node[i]->name, strlen(d->node[i]->name), d->node[i]);
 	for (size_t i = 0; i < config->n_partition; i++) {
 		const Mu__PartitionConf *part = config->partition[i];
@@ -80,48 +63,15 @@ static const char *partition_without_memory_default(const struct doctor *d)
 
 static void warn_of_memory_default(struct doctor *d)
 {
-	const char *partition = has_quota_of(d, "mem") ? NULL : partition_without_memory_default(d);
+	const char *partition = partition_without_memory_default(d);
 
 	if (!partition)
 		return;
 	report_warning(&d->report, CHECK_QUOTAS,
 		       "in partition %s, a job without --mem gets all memory of its nodes, so a job of one "
-		       "GPU that is within its quota keeps the other GPUs from their owners",
+		       "GPU fills a whole home node",
 		       partition);
 	report_fix(&d->report, "set DefMemPerGPU or DefMemPerCPU");
-}
-
-static void warn_of_blocked_node(struct doctor *d)
-{
-	bool counts_memory = has_quota_of(d, "mem"), counts_cpus = has_quota_of(d, "cpu");
-
-	for (size_t i = 0; i < d->nodes; i++) {
-		const Mu__NodeRow *node = d->node[i];
-		bool lacks_memory =
-		    !counts_memory && node->alloc_mem_mib && node->alloc_mem_mib >= node->real_memory_mib;
-		bool lacks_cpus = !counts_cpus && node->alloc_cpus && node->alloc_cpus >= node->cpus;
-
-		if (!(lacks_memory || lacks_cpus) || !has_gres(node, "gpu", true))
-			continue;
-		report_warning(&d->report, CHECK_QUOTAS,
-			       "%s has idle GPUs but no free %s, which no quota counts, so jobs that cannot "
-			       "be reclaimed can keep GPUs from their owners",
-			       node->name, lacks_memory ? "memory" : "CPUs");
-		report_fix(&d->report, "add %s to each account's QuotaTRES with sacctmgr",
-			   lacks_memory ? "mem" : "cpu");
-		return;
-	}
-}
-
-/* Of the ways in which a job that has borrowed nothing can block GPUs. */
-static void warn_of_uncounted_use(struct doctor *d)
-{
-	if (!has_quota_of(d, "gres/gpu"))
-		return;
-	warn_of_shares(d, "shard");
-	warn_of_shares(d, "mps");
-	warn_of_memory_default(d);
-	warn_of_blocked_node(d);
 }
 
 void doctor_check_quotas(struct doctor *d)
@@ -165,7 +115,8 @@ void doctor_check_quotas(struct doctor *d)
 			       "--borrow=yes, so the quotas act as hard limits");
 		report_fix(&d->report, "set JobRequeue=1, or tell users about those options");
 	}
-	warn_of_uncounted_use(d);
+	if (has_quota_of(d, "gres/gpu"))
+		warn_of_memory_default(d);
 	if (d->quotas)
 		report_ok(&d->report, CHECK_QUOTAS, "the quotas of all accounts can be met at once");
 }

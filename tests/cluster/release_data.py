@@ -144,6 +144,8 @@ def check_answers(c, answers, when, *options, env=None):
     check(answers, "no answers to compare %s", when)
     for query, expected in answers.items():
         seen = c.run(*query.split(), *options, env=dict(UTC, **(env or {}))).ok().out
+        if "--quota" in query and "QuotaHomes" not in expected:  # Releases up to 0.7.0 lack this last column.
+            seen = "".join(line.rpartition("|")[0] + "\n" for line in seen.splitlines())
         equal(corrected(seen), corrected(expected), "%s, %s" % (query, when))
 
 

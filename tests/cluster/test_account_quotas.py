@@ -168,8 +168,8 @@ def test_quota_displays(t):
     line = "yes|own|gres/gpu=1|gres/gpu=3|gres/gpu=2|gres/gpu=0\n"
     equal(c.run("squeue", "-h", "-j", borrower, "-O", columns).ok().out, line, "the borrower in squeue")
     position = f"@{c.digests()['c1'][0]}"
-    equal(c.run("sshare", "-nP", "-A", "own,sub", "-u", "none", "-o", "account,quotaused").ok().out.split(),
-          ["own|gres/gpu=3", "sub|"], "sshare")
+    equal(c.run("sshare", "-nP", "-A", "own,sub", "-u", "none", "-o", "account,quotaused,quotahomes").ok().out.split(),
+          ["own|gres/gpu=3|n1", "sub||"], "sshare")
     expect(metrics, {f'muster_account_quota{name}{{account="{account}",tres="gres/gpu"}}': value for name, account, value in (
         ("", "own", 1), ("_effective", "own", 1), ("_used", "own", 3), ("_borrowed", "own", 2), ("_lent", "rival", 1), ("", "sub", None))})
     api = rest.Client(rest.serve(c), rest.token_of(c))
@@ -177,7 +177,7 @@ def test_quota_displays(t):
           {"own": 2, "rival": 0, "third": 0}, "REST")
     equal({job["job_id"]: job["borrowing"] for job in api.get(MUSTER + "queue").ok()["jobs"]},
           {covered: False, borrower: True}, "the queue")
-    check_why(c, covered, "It is not borrowing")
+    check_why(c, covered, "It is not borrowing", "Its home nodes are n1")
     check_why(c, borrower, "It is borrowing", "it uses 3, of which it has borrowed 2")
     check_limits_are_explained(c)
 
@@ -268,7 +268,9 @@ def test_quota_page(t):
     c, _, _ = three_teams(t, web=True)
     b = open_browser(t, c, "/shares")
     b.wait_for("#quotas", "rival", "Borrowed")
-    equal(b.texts("#quotas tbody tr:first-child td"), ["own", "gres/gpu", "1", "1", "3", "2", "0"], "the first quota")
+    equal(b.texts("#quotas tbody tr:first-child td"), ["own", "gres/gpu", "1", "1", "3", "2", "0", "n1"], "the first quota")
+    b.go("/nodes?color=home")
+    b.wait_for("#map", "Home of own")
     b.go("/queue")
     b.wait_for("#jobs", "borrowing")
     equal(b.console_errors(), [], "errors in the browser's console")

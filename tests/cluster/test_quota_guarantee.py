@@ -6,7 +6,6 @@ import shutil
 from harness import TOP, USER, check, equal, test, wait_until
 from test_account_quotas import change, doctor_on_quotas
 from test_resume import ENABLED
-from test_shares import with_shares
 
 TIME_LIMITS = 10
 # Like train.py, it stops when the script asks it to.
@@ -50,19 +49,6 @@ def test_training_keeps_its_nodes(t):
 
 
 @test(sizes="ci full", prolog=False)
-def test_doctor_warns_of_memory_without_quota(t):
-    c = t.cluster(controllers=1, nodes=1, gpus=2)
-    change(c, "add account lab QuotaTRES=gres/gpu=1")
-    change(c, "add user root account=lab")
-    equal(doctor_on_quotas(c)[0], "ok", "doctor's verdict on an idle cluster")
-    job = c.sbatch("-A", "lab", "--gpus=1", "--mem=0", "--wrap", "sleep 600")
-    wait_until("doctor's warning", 60, lambda: "n1 has idle GPUs but no free memory" in doctor_on_quotas(c)[1])
-    change(c, "modify account lab set QuotaTRES=mem=100")
-    equal(doctor_on_quotas(c)[0], "ok", "doctor's verdict after its advice")
-    c.run("scancel", job).ok()
-
-
-@test(sizes="ci full", prolog=False)
 def test_doctor_warns_of_quotas_without_memory_default(t):
     c = t.cluster(controllers=1, nodes=1, gpus=2, settings={"DefMemPerCPU": "0"})
     change(c, "add account lab QuotaTRES=gres/gpu=1")
@@ -71,13 +57,3 @@ def test_doctor_warns_of_quotas_without_memory_default(t):
     change(c, "modify account lab set QuotaTRES=gres/gpu=3")
     message = doctor_on_quotas(c)[1]
     check("gets all memory" in message and "more than the nodes in service" in message, "one warning hides another: %s", message)
-
-
-@test(sizes="ci full", prolog=False)
-def test_doctor_warns_of_shards_without_quota(t):
-    c = with_shares(t, "shard:4")
-    change(c, "add account lab QuotaTRES=gres/gpu=1")
-    status, message = doctor_on_quotas(c)
-    check(status == "warning" and "no quota counts gres/shard" in message, "doctor says %s: %s", status, message)
-    change(c, "modify account lab set QuotaTRES=gres/shard=2")
-    equal(doctor_on_quotas(c)[0], "ok", "doctor's verdict after its advice")

@@ -89,7 +89,10 @@ interface Share {
   name: string; parent: string; partition: string; type: string[]; shares: OptionalNumber; shares_normalized: OptionalNumber;
   effective_usage: number; usage: number; fairshare: { factor: number };
 }
-interface Quota { account: string; tres: string; quota: number; effective: number; used: number | null; borrowed: number | null; lent: number | null }
+interface Quota {
+  account: string; tres: string; quota: number; effective: number; used: number | null; borrowed: number | null; lent: number | null;
+  homes: string | null;
+}
 interface UsersReply { users: { administrator_level: string[]; coordinators: { name: string }[] }[] }
 
 interface Run {

@@ -17,7 +17,7 @@ import { legend, stackedBar, swatch } from "./parts.js";
 const CELLS_MAX = 12000;
 const GROUP_NODES_MAX = 500;
 const LABELLED_NODES_MAX = 128;
-const MODES = { state: "State", team: "Team", use: "Use" };
+const MODES = { state: "State", team: "Team", use: "Use", home: "Home" };
 
 /** @type {Record<GpuState, Look>} */
 const STATES = {
@@ -32,6 +32,8 @@ const STATES = {
 };
 const PRIVATE = { label: "Not shown to you", color: "series-other" };
 const NOT_MEASURED = { label: "Not measured", color: "series-other" };
+const NO_HOME = { label: "Nobody's home", color: "series-other", pattern: "hollow" };
+const BORROWED = { label: "In use, on nobody's home", color: "series-other", pattern: "hatched" };
 const OTHER_TEAMS = { label: "Other teams", color: "series-other" };
 /** Each begins at this mean utilization of the job's GPUs, in percent. */
 const USES = [
@@ -45,13 +47,14 @@ const modeOf = (params) => Object.keys(MODES).find((mode) => mode === params.get
 /**
  * The colors of states need no jobs, so a large map does without them.
  * @param {string | null} at @param {Params} filters @param {URLSearchParams} params
- * @returns {Promise<{all: NodesReply | null, holders: HoldersReply | null}>}
+ * @returns {Promise<{all: NodesReply | null, holders: HoldersReply | null, quotas: Quota[]}>}
  */
 export async function loadMap(at, filters, params) {
   const loadHolders = () => getIfAllowed("holders", { at });
   const [all, holders] = await Promise.all([getIfAllowed("nodes", { at, ...filters, all: "true" }), modeOf(params) === "state" ? null : loadHolders()]);
   const isSmall = all && all.total <= LABELLED_NODES_MAX && all.nodes.some((/** @type {NodeReply["node"]} */ node) => node.gpus);
-  return { all, holders: holders || (isSmall ? await loadHolders() : null) };
+  const homes = modeOf(params) === "home" ? await getIfAllowed("quotas", { at }) : null;
+  return { all, holders: holders || (isSmall ? await loadHolders() : null), quotas: homes ? homes.quotas : [] };
 }
 
 /**
@@ -96,8 +99,31 @@ function teamLooks(holdings) {
   }));
 }
 
-/** @param {string} mode @param {Map<string, Holding>} holdings @returns {Painter} */
-function createPainter(mode, holdings) {
+/**
+ * A home has the color of its account. Its GPUs are hatched where another account's job has them.
+ * @param {Quota[]} quotas departments come before their teams @param {Map<string, Holding>} holdings @returns {Painter}
+ */
+function createHomePainter(quotas, holdings) {
+  /** @type {Map<string, {account: string, own: Look, lent: Look}[]>} */
+  const owners = new Map();
+  for (const { account, homes } of quotas) {
+    const color = teamPalette.colorOf(account);
+    const owner = { account, own: { label: `Home of ${account}`, color }, lent: { label: `Lent by ${account}`, color, pattern: "hatched" } };
+    for (const node of expandHosts(homes || "")) owners.set(node, [owner, ...(owners.get(node) || [])]);
+  }
+  return (node, gpu) => {
+    const here = owners.get(node);
+    const holding = holdings.get(`${node}:${gpu.index}`);
+    if (!here) return holding ? BORROWED : NO_HOME;
+    if (!holding) return here[0].own;
+    const owner = here.find(({ account }) => account === holding.job.account);
+    return owner ? owner.own : here[0].lent;
+  };
+}
+
+/** @param {string} mode @param {Map<string, Holding>} holdings @param {Quota[]} quotas @returns {Painter} */
+function createPainter(mode, holdings, quotas) {
+  if (mode === "home") return createHomePainter(quotas, holdings);
   const teams = mode === "team" ? teamLooks(holdings) : new Map();
   return (node, gpu) => {
     const holding = holdings.get(`${node}:${gpu.index}`);
@@ -127,10 +153,10 @@ const describeGpu = ({ index, state, fault, drain }, holding) => [
 ].filter(Boolean).join(", ");
 
 class Drawing {
-  /** @param {string} mode @param {HoldersReply | null} holders @param {Suspect[]} suspects */
-  constructor(mode, holders, suspects) {
+  /** @param {string} mode @param {HoldersReply | null} holders @param {Suspect[]} suspects @param {Quota[]} quotas */
+  constructor(mode, holders, suspects, quotas) {
     this.holdings = findHoldings(holders);
-    this.paint = createPainter(mode, this.holdings);
+    this.paint = createPainter(mode, this.holdings, quotas);
     this.suspects = new Map(suspects.map((suspect) => [suspect.node, suspect.gpus]));
     /** @type {Look[]} Of all GPUs so far, for the legend. */
     this.looks = [];
@@ -182,8 +208,11 @@ class Drawing {
   }
 }
 
-/** @param {NodesReply} reply @param {HoldersReply | null} holders @param {Suspect[]} suspects @param {URLSearchParams} params */
-export function gpuMap(reply, holders, suspects, params) {
+/**
+ * @param {NodesReply} reply @param {HoldersReply | null} holders @param {Suspect[]} suspects @param {Quota[]} quotas
+ * @param {URLSearchParams} params
+ */
+export function gpuMap(reply, holders, suspects, quotas, params) {
   const all = groupNodes(reply);
   if (!all.length) return null;
   const chosen = all.filter(({ name }) => name === params.get("group"));
@@ -193,7 +222,7 @@ export function gpuMap(reply, holders, suspects, params) {
   const isSummary = gpus > CELLS_MAX && groups.length > 1;
   const isLabelled = !isSummary && nodes.length <= LABELLED_NODES_MAX;
   const mode = modeOf(params);
-  const drawing = new Drawing(mode, holders, suspects);
+  const drawing = new Drawing(mode, holders, suspects, quotas);
   const sections = groups.map((group) => (isSummary ? drawing.bar(group) : drawing.cells(group, isLabelled)));
   return h("section", { class: "card" },
     h("div", { class: "title-row" },

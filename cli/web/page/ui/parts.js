@@ -20,7 +20,7 @@ export function badge(state) {
 }
 
 export const borrowingNote = () => (
-  h("span", { class: "muted", title: "Its account is above its quota, so any of its jobs may be chosen" }, " borrowing, can be reclaimed"));
+  h("span", { class: "muted", title: "It is not wholly on its account's home nodes" }, " borrowing, can be reclaimed"));
 
 export const IDLE_GPU_MARKS = {
   warned: "Its GPUs have been idle for too long. Unless it uses one, another user's waiting job can soon preempt it.",

@@ -35,7 +35,7 @@ function notices({ job, deadline }) {
   return [
     deadline && isLeaving && h("p", { id: "leaving", class: "notice bad" }, `It must end by ${dateTime(deadline.usec)}, ${DEADLINE_CAUSES[deadline.cause]}.`),
     job.borrowing && !isLeaving && h("p", { id: "borrowing", class: "notice warn" },
-      "It is borrowing, so it can be ended early for a job that is within its own account's quota."),
+      "It is borrowing, so it can be ended early for a job that needs its own account's home nodes."),
     job.idle_gpus && h("p", { id: "idle-mark", class: "notice warn" }, IDLE_GPU_MARKS[job.idle_gpus]),
     use && use.idle > 0 && h("p", { id: "idle", class: "notice warn" },
       `${use.idle} of its ${plural(job.gpus, "GPU")} ${use.idle === 1 ? "has" : "have"} been idle for ${duration(use.idle_sec * SECOND)}.`),

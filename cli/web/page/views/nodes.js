@@ -91,8 +91,8 @@ export function nodesView() {
       const { at } = moment;
       filters.show();
       const query = Object.fromEntries(["search", "state", "gpus_free", "offset"].map((name) => [name, params.get(name)]));
-      const { all, holders } = await loadMap(at, { ...query, offset: null }, params);
-      draw = () => update(map, all && gpuMap(all, holders, suspects.list, params));
+      const { all, holders, quotas } = await loadMap(at, { ...query, offset: null }, params);
+      draw = () => update(map, all && gpuMap(all, holders, suspects.list, quotas, params));
       draw();
       /** @type {[{partitions: Partition[]} | null, NodesReply | null, {reservations: Reservation[]} | null, import("./limits.js").Limits[]]} */
       const [reply, list, reserved, limits] = await Promise.all([

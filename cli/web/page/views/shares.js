@@ -5,6 +5,7 @@ import { NONE, count, hours } from "../format.js";
 import { me } from "../rights.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters } from "../ui/filters.js";
+import { nodesLink } from "../ui/links.js";
 import { emptyState, heading, indented, pager, table } from "../ui/parts.js";
 
 const PAGE_SIZE = 100;
@@ -56,6 +57,7 @@ function quotaCard(quotas) {
     { label: "In use", cell: (row) => amount(row, row.used), kind: "number" },
     { label: "Borrowed", cell: (row) => amount(row, row.borrowed), kind: "number" },
     { label: "Lent", cell: (row) => amount(row, row.lent), kind: "number" },
+    { label: "Home nodes", cell: (row) => (row.homes ? nodesLink(row.homes) : NONE), kind: "text" },
   ], quotas.slice(0, PAGE_SIZE)),
   quotas.length > PAGE_SIZE && h("p", { class: "muted" }, `${count(quotas.length - PAGE_SIZE)} more quotas; filter by account to see them.`));
 }
