@@ -58,15 +58,11 @@ def wide_site(first_day="2017-11-05"):
 
 
 def report_waits(bench, name, site, jobs, runs):
-    """A late job needs a move if it would have been on time, but for the time in which no reclaim could make room for it."""
+    """A job that is within its quota by count may be late behind its own team's scattered jobs, but not beside spare homes."""
     within = [(own[0].start - job.submitted, job) for job, own, fits in zip(jobs, runs, team_runs.within_quota(site, jobs, runs)) if fits]
-    late = {job: (wait, team_runs.time_without_victims(site, runs, job, job.submitted + wait)) for wait, job in within if wait > WAIT_MAX}
-    need_move = {job for job, (wait, hopeless) in late.items() if wait - hopeless <= WAIT_MAX}
-    for job, (wait, hopeless) in late.items():
-        bench.say("%s waited %d s; no reclaim could help it for %d s", job, wait, hopeless)
-    bench.row(f"{name}: longest wait within a quota", max(wait for wait, _ in within), "s", target_at_most=WAIT_MAX, jobs=len(within),
-              late=len(late), need_a_move=len(need_move), longest_of_the_others=max(wait for wait, job in within if job not in need_move),
-              owners_reclaimed=len(team_runs.reclaimed_within_quota(site, runs)))
+    late = [team_runs.time_with_spare_homes(site, runs, job, job.submitted + wait) for wait, job in within if wait > WAIT_MAX]
+    bench.row(f"{name}: late jobs beside spare homes", sum(time > WAIT_MAX for time in late), "jobs", target_at_most=0,
+              within_count=len(within), late=len(late), longest_wait=max(wait for wait, _ in within))
 
 
 def report_work(bench, name, site, jobs, days):

@@ -12,7 +12,6 @@ from bench_scheduler import BUILD, HISTORY, run
 
 HOUR, DAY, GPUS = 3600, 86400, 8
 GRACE, MINIMUM_RUN = 120, 600
-SAMPLES = 40
 Job = collections.namedtuple("Job", "team submitted run_time gpus time_limit idle_after idle_for", defaults=["", 0, 0])
 # NUMBER tells equal jobs apart. The work is of use until SAVED.
 Run = collections.namedtuple("Run", "job number start end saved is_preempted nodes was_idle", defaults=[False])
@@ -98,57 +97,10 @@ def running_at(runs, time):
     return [each for each in runs if each.start <= time < each.end]
 
 
-def borrowed(site, running):
-    """By team; negative for one that is below its quota."""
-    return {team: sum(each.job.gpus for each in running if each.job.team == team) - site.quota(team) for team in site.team_nodes}
-
-
-def reclaimed_within_quota(site, runs):
-    """The preempted runs whose team had borrowed nothing just before their signal."""
-    every = all_runs(runs)
-    return [each for each in every if each.is_preempted and borrowed(site, running_at(every, each.end - GRACE - 1))[each.job.team] <= 0]
-
-
-def ways_to_free(running, node, gpus):
-    """The sets of runs whose end leaves NODE with so many free GPUs, and of which none is needless."""
-    present = [each for each in running if node in each.nodes]
-
-    def extend(chosen, missing, rest):
-        if missing <= 0:
-            yield frozenset(chosen)
-            return
-        for index, each in enumerate(rest):
-            yield from extend([*chosen, each], missing - each.job.gpus / len(each.nodes), rest[index + 1:])
-
-    return list(extend([], sum(each.job.gpus / len(each.nodes) for each in present) + gpus - GPUS, present))
-
-
-def reclaim_can_help(site, running, job):
-    """Whether JOB would fit if no team lost more than it has borrowed. The nodes are taken in turn. A state is what each team has lost
-    so far, and the victims that also have later nodes; it keeps the most nodes that are then free."""
-    width, budget = -(-job.gpus // GPUS), borrowed(site, running)
-    teams = [team for team in budget if budget[team] > 0]
-    states = {((0,) * len(teams), frozenset()): 0}
-    for node in range(1, site.nodes - site.nodes_down + 1):
-        ways = [way for way in ways_to_free(running, node, job.gpus / width) if all(each.job.team in teams for each in way)]
-        following = collections.Counter()
-        for ((lost, gone), count), way in itertools.product(states.items(), [None, *ways]):
-            if way is not None:
-                more = [each.job for each in way - gone]
-                lost = tuple(amount + sum(victim.gpus for victim in more if victim.team == team) for amount, team in zip(lost, teams))
-                gone, count = gone | way, count + 1
-            if all(amount <= budget[team] for amount, team in zip(lost, teams)):
-                state = lost, frozenset(each for each in gone if max(each.nodes) > node)
-                following[state] = max(following[state], count)
-        states = following
-        if max(states.values()) >= width:
-            return True
-    return False
-
-
-def time_without_victims(site, runs, job, until):
-    """For how long, between its submission and UNTIL, only moving a running job could have made room for JOB. It is sampled."""
-    near = [each for each in all_runs(runs) if each.start < until and each.end > job.submitted]
-    step = (until - job.submitted) / SAMPLES
-    moments = (frozenset(running_at(near, job.submitted + (index + 0.5) * step)) for index in range(SAMPLES))
-    return sum(count * step for running, count in collections.Counter(moments).items() if not reclaim_can_help(site, running, job))
+def time_with_spare_homes(site, runs, job, until):
+    """For how long, between its submission and UNTIL, JOB fitted on its homes even if all runs of its team were safe."""
+    own = [each for each in all_runs(runs) if each.job.team == job.team and each.start < until and each.end > job.submitted]
+    times = sorted({job.submitted, until, *(time for each in own for time in (each.start, each.end) if job.submitted < time < until)})
+    spare = site.team_nodes[job.team] - -(-job.gpus // GPUS)
+    return sum(end - begin for begin, end in itertools.pairwise(times)
+               if len({node for each in running_at(own, begin) for node in each.nodes}) <= spare)

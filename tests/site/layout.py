@@ -72,7 +72,6 @@ class Job:
     type_as_feature: bool = False
     borrows: bool = True
     checkpoints: bool = False
-    continues: str = ""  # how a second run follows; only tests/site/properties/guarantee.py knows
     shape: str = ""
     options: str = ""
 

@@ -11,9 +11,7 @@ test('site properties', seeded, args: ['python3', '-B', files('properties/run'),
   suite: ['sim', 'seeds'], timeout: 3600)
 test('site quotas', seeded, args: ['python3', '-B', files('properties/run'), '--quotas', '--program', scenario, '--jobs', '1', '--seed', 'SEED'],
   suite: ['sim', 'seeds'], timeout: 3600)
-test('site guarantee', seeded, args: ['python3', '-B', files('properties/run'), '--guarantee', '--program', scenario, '--jobs', '1', '--seed', 'SEED'],
-  suite: ['sim', 'seeds'], timeout: 3600)
-test('site own nodes', seeded, args: ['python3', '-B', files('properties/run'), '--own-nodes', '--program', scenario, '--jobs', '1', '--seed', 'SEED'],
+test('site homes', seeded, args: ['python3', '-B', files('properties/run'), '--homes', '--program', scenario, '--jobs', '1', '--seed', 'SEED'],
   suite: ['sim', 'slow'], timeout: 3600)
 test('site faults', seeded, args: ['python3', '-B', files('run_faults'), '--program', scenario, '--jobs', '1', '--seed', 'SEED'], suite: ['sim', 'plain'], timeout: 600)
 test('site why', seeded, args: ['python3', '-B', files('why_causes.py'), scenario, '--sites', '0', '--seed', 'SEED'], suite: ['sim', 'plain'], timeout: 600)

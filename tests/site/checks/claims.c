@@ -70,7 +70,7 @@ static void at_rest(struct story *s, void *self)
 				   by->id);
 		if (job->state != JOB_PENDING || job->array)
 			continue;
-		/* With quotas, a victim that has come within its own quota is spared. */
+		/* With quotas, a claim that has lost its homes is dropped. */
 		if (had_claim && !job->plan_claim && !job->attempt && !claims->is_disturbed &&
 		    !s->h.st->accounts.quotas)
 			check_fail(s, "job %u has lost the place for which others were preempted", job->id);

@@ -19,8 +19,8 @@ Waiting = collections.namedtuple("Waiting", "key job id priority eligible plan")
 Notice = collections.namedtuple("Notice", "signal end")
 Use = collections.namedtuple("Use", "quota used borrowed lent")
 # The first three go by key. WAITING is in the order of the queue, and LEAVING has the IDs of preempted jobs that have ended but still
-# hold their nodes. Where there are quotas, NOTICES go by job ID, and USES by account.
-Queue = collections.namedtuple("Queue", "running waiting leaving notices uses")
+# hold their nodes. Where there are quotas, NOTICES go by job ID, USES by account, and BORROWING has job IDs.
+Queue = collections.namedtuple("Queue", "running waiting leaving notices uses borrowing")
 # The scenario runner. With INVARIANTS it also checks its own after each event, which takes several times as long.
 Program = collections.namedtuple("Program", "path invariants cpu_seconds")
 
@@ -93,15 +93,18 @@ class Cluster:
         self.jobs = {job.name: job for job in site.jobs}
         self.unstarted = {job.name: list(range(job.tasks)) for job in site.jobs}
         self.lines, self.steps, self.failure = [], [], ""
-        self.now, self.queue, self.checkpoints = 0, Queue({}, {}, {}, {}, {}), {}
+        self.now, self.queue, self.checkpoints = 0, Queue({}, {}, {}, {}, {}, set()), {}
 
     def read_queue(self):
         self.queue = self.parse(read_rows(self.runner))
         for kind, name, *words in read_rows(self.runner) if self.site.has_quotas else ():
             if kind == "quota":
-                self.queue.uses[name] = Use(*map(int, words[1:]))
-            elif words[-1] != "-":
-                self.queue.notices[name] = Notice(*map(int, words[-2:]))
+                self.queue.uses[name] = Use(*map(int, words[1:5]))
+                continue
+            if words[0] == "yes":
+                self.queue.borrowing.add(name)
+            if words[3] != "-":
+                self.queue.notices[name] = Notice(*map(int, words[2:4]))
         return self.queue
 
     def parse(self, rows):
@@ -123,7 +126,7 @@ class Cluster:
                     plan = parse_plan(plans[index]) if index < len(plans) else None
                     waiting.append(Waiting((name, each), job, number, int(priority), since, plan))
         waiting.sort(key=lambda each: (-each.job.partition.tier, -each.priority, int(each.id), each.key))
-        return Queue(running, {each.key: each for each in waiting}, leaving, {}, {})
+        return Queue(running, {each.key: each for each in waiting}, leaving, {}, {}, set())
 
     def decide(self, lines, has_changed):
         """Victims use their whole grace time. They then leave their nodes at once, and the scheduler decides again."""

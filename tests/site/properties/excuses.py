@@ -13,18 +13,6 @@ class Excuse(enum.Enum):
     SEVERAL_PREEMPTORS = "preemptions that were not for one waiting job", 25
     PLAN_NO_LONGER_FIRM = "delays after a plan ceased to be firm", 2
     UNLIKE_TWIN = "differences after paired runs ceased to be alike", 2
-    WAITS_FOR_TURN = "waits behind another job of the account", 15
-    WOULD_HARM_ACCOUNT = "waits of a job whose start would put its account's quota at risk", 2
-    CLAIM_IN_OTHER_PARTITION = "waits of a task whose array has kept places in another partition", 1
-    CLAIM_ABOVE_BORROW_LIMIT = "starts on a claim above BorrowTRES", 2
-    CONTESTED = "questions put off while resources were on their way to a job", 45
-    COPY_RECLAIMS = "questions dropped because the copy reclaimed again", 2
-    BEYOND_OWN_NODES = "waits beside a protected job that did not fit its team's nodes", 5
-    OWN_JOBS_SPREAD = "waits behind jobs of the same team that are spread over its nodes", 1
-    NO_CONTIGUOUS_NODES = "waits of a job for contiguous nodes", 1
-    BEHIND_REPLICA = "questions not asked behind a waiting replica", 30
-    GUEST_STAYS = "waits beside a job without a quota that refuses to borrow", 2
-    SHARED_NODE_LIMIT = "waits for a limit on shared nodes", 3
 
     def __init__(self, text, percent):
         self.text, self.percent = text, percent
