@@ -2,6 +2,7 @@
 #include "sched/apply/due.h"
 #include "proto/config/conf_fields.h"
 #include "sched/apply/evolve_resv.h"
+#include "sched/cycle_pause.h"
 #include "sched/node/timeouts.h"
 #include "sched/policy/factor.h"
 #include "sched/policy/limit.h"
@@ -44,6 +45,11 @@ static int64_t first_moment(const struct mu_map *map)
 	return mu_map_seek(map, NULL, 0, 0, &key, &len) ? (int64_t)mu_get_be64(key) : 0;
 }
 
+bool sch_cycles_are_paused(const struct sch_state *st)
+{
+	return sch__priorities_mixed(st) || sch__work_pauses_starts(st);
+}
+
 bool sch_wants_decide(const struct sch_state *st)
 {
 	int64_t now = st->cluster->now_usec, due = first_moment(&st->due);
@@ -52,7 +58,7 @@ bool sch_wants_decide(const struct sch_state *st)
 	if (st->cluster->cursor || (due && due <= now) || sch_node_loss_is_due(st))
 		return true;
 	uint64_t seen = st->pass_basis > st->scratch->quiet_pos ? st->pass_basis : st->scratch->quiet_pos;
-	return st->wake_pos > seen && !sch__priorities_mixed(st) && !sch__work_pauses_starts(st);
+	return st->wake_pos > seen && !sch_cycles_are_paused(st);
 }
 
 /* While jobs are completing, the places that are kept for their successors are reviewed at each full minute. */

@@ -39,6 +39,20 @@ tests:
             exp_annotations:
               summary: Controller c1 reports no_nodes
               description: muster doctor gives the details and the remedy.
+  - name: scheduling stalls for a quarter of an hour
+    interval: 1m
+    input_series:
+      - {series: 'muster_condition{job="muster", instance="c1", level="fault", condition="scheduling_stalled"}', values: 0x8 1x15 0x10}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: MusterFault}
+      - eval_time: 20m
+        alertname: MusterFault
+        exp_alerts:
+          - exp_labels: {job: muster, instance: c1, level: fault, condition: scheduling_stalled, severity: critical}
+            exp_annotations:
+              summary: Controller c1 reports scheduling_stalled
+              description: muster doctor gives the details and the remedy.
+      - {eval_time: 30m, alertname: MusterFault}
   - name: c1 makes a backup after one day and is then down, and c2 makes none
     interval: 1h
     input_series:

@@ -8,6 +8,8 @@
  * $MUSTER_FAULT_NO_PIECES does the same to an admitted submission with a large script.
  * With $MUSTER_FAULT_LONG_SLICES, every slice is a long one. While that file exists, a child that is about to start a job
  * waits, and makes its PID the size of the file.
+ * While the file $MUSTER_FAULT_VOID exists, decisions belong to the wrong cycle, and so are rejected when they are applied.
+ * While the file $MUSTER_FAULT_HANG exists, a slice that starts a job does not return, and puts a byte into that file.
  * With $MUSTER_FAULT_GENERATION it dies as soon as it has begun a new generation. */
 #include <stdlib.h>
 #include <string.h>
@@ -34,9 +36,9 @@ static long long thread_cpu_msec(void)
 	return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
 }
 
-static void stall_write(void)
+static void stall(const char *variable)
 {
-	const char *path = getenv("MUSTER_FAULT_NO_WRITES");
+	const char *path = getenv(variable);
 
 	while (path && truncate(path, 1) == 0)
 		usleep(10000);
@@ -51,7 +53,7 @@ int __wrap_view_apply(struct view *v, const struct view_entry *entries, size_t c
 		for (size_t k = 0; k < entries[i].row_count; k++)
 			if (is_poisoned("MUSTER_FAULT_PROJECT", entries[i].rows[k].row.data, entries[i].rows[k].row.len))
 				_exit(99);
-	stall_write();
+	stall("MUSTER_FAULT_NO_WRITES");
 	return __real_view_apply(v, entries, count, err);
 }
 
@@ -83,6 +85,14 @@ static void tamper_with_decision(const struct sch_state *st, Mu__Event *event)
 	}
 	if (event && event->decided->n_start && getenv("MUSTER_FORGE"))
 		event->decided->steps++;
+	const char *void_path = getenv("MUSTER_FAULT_VOID");
+
+	if (event && void_path && access(void_path, F_OK) == 0) {
+		event->decided->pass++;
+		usleep(50000); /* The next attempt follows at once. */
+	}
+	if (event && event->decided->n_start)
+		stall("MUSTER_FAULT_HANG");
 }
 
 __typeof__(sch_try_decide) __real_sch_try_decide, __wrap_sch_try_decide;

@@ -82,6 +82,7 @@ static void propose_slice(struct ctl *c, Mu__Event *event, uint64_t basis, int64
 	if (!event) {
 		sch_note_no_decision(c->st, basis);
 		c->decide_void_pos = basis;
+		c->cycles_ended++;
 		return;
 	}
 	ctl_metrics_count_starts(c, event->decided);
@@ -108,15 +109,33 @@ static bool decide_on_core_thread(struct ctl *c, uint64_t max_steps)
 	return is_complete;
 }
 
+bool ctl_wants_decide(const struct ctl *c)
+{
+	return c->decide_void_pos != sch_pos(c->st) && sch_wants_decide(c->st);
+}
+
+const char *ctl_decide_obstacle(const struct ctl *c)
+{
+	if (c->suspect)
+		return "the controllers' states differ";
+	if (should_wait_for_time(c))
+		return "no node has confirmed the time since the controllers started";
+	if (ctl_split_is_under_way())
+		return "a request for many jobs is only partly logged";
+	if (ctl_id_skip_is_due())
+		return "the follow-up of a restore is unfinished";
+	if (ctl_generation_awaits_witness(c))
+		return "no node has confirmed that the log is current";
+	return NULL;
+}
+
 void ctl_decide(struct ctl *c)
 {
-	if (!c->leader_ready || c->suspect || c->decided_in_flight || !sch_founded(c->st) || (c->batch && c->batch->has_decided))
+	if (!c->leader_ready || c->decided_in_flight || !sch_founded(c->st) || (c->batch && c->batch->has_decided))
 		return;
-	if (c->opt.no_scheduling || c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
+	if (c->opt.no_scheduling || !ctl_wants_decide(c) || ctl_decide_obstacle(c))
 		return;
-	if (ctl_long_slice_is_running() || c->awaited_batches || should_wait_for_time(c))
-		return;
-	if (ctl_split_is_under_way() || ctl_id_skip_is_due() || ctl_generation_awaits_witness(c))
+	if (ctl_long_slice_is_running() || c->awaited_batches)
 		return;
 	static uint64_t put_off_in;
 	if (ctl_should_put_off(c, &put_off_in) || decide_on_core_thread(c, SCH_SHORT_SLICE_STEPS))

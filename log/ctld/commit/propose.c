@@ -82,6 +82,8 @@ void ctl_propose_event(struct ctl *c, const Mu__Event *event, struct ctl_req *re
 	if (req)
 		ctl_pacing_add_event(req, bytes);
 	add_part(b, LOG_PART_EVENT, offset, req);
+	if (event->kind_case == MU__EVENT__KIND_DECIDED)
+		b->part[b->count - 1].ends_cycle = !event->decided->cursor_out;
 }
 
 int ctl_propose_blob(struct ctl *c, struct mu_view blob, struct ctl_req *req)
@@ -181,6 +183,8 @@ static void settle(struct ctl *c, struct ctl_batch *b, int code, uint64_t pos)
 	for (size_t i = 0; i < b->count; i++) {
 		if (b->part[i].kind != LOG_PART_EVENT)
 			continue;
+		if (b->part[i].ends_cycle && v && n < v->count && v->v[n].code == 0)
+			c->cycles_ended++;
 		if (b->part[i].req && v && n < v->count)
 			ctl_pacing_add_time(b->part[i].req, v->took_usec[n]);
 		if (b->part[i].req && code == MU_ELIMIT)

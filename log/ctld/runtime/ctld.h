@@ -75,6 +75,7 @@ struct ctl_part {
 	uint8_t kind;
 	size_t offset, len; /* in ctl_batch.bytes */
 	struct ctl_req *req; /* NULL: the controller's own event */
+	bool ends_cycle;     /* it is the last decision of a scheduling cycle */
 };
 struct ctl_batch {
 	struct ctl *ctl;
@@ -196,6 +197,7 @@ struct ctl {
 	unsigned awaited_batches; /* The next decision must see these, the oldest of those in flight. */
 	bool decided_in_flight, tick_in_flight, founded_in_flight;
 	uint64_t decide_void_pos; /* nothing to decide over this position */
+	uint64_t cycles_ended;    /* with nothing to log, or with a last decision that was not rejected */
 	struct ctl_verdicts ring[CTL_VERDICT_RING];
 	struct mu_hash blob_held[CTL_BLOBS_HELD]; /* blobs committed lately, by their first bytes; for a while (keep.c) */
 	struct sch_changes changes;

@@ -8,6 +8,7 @@
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/watch/links.h"
 #include "log/ctld/watch/peer_status.h"
+#include "log/ctld/watch/scheduling.h"
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
 
@@ -87,6 +88,7 @@ static void judge(struct ctl *c, int64_t turn_msec)
 	    track(&commits, sch_pos(c->st), leads && c->in_flight, turn_msec) >= STALL_MSEC + TURN_MAX_MSEC,
 	    "it leads, but no majority of the controllers writes its entries to disk");
 	judge_lag(c, follows, turn_msec);
+	ctl_scheduling_judge(c, turn_msec);
 }
 
 int64_t ctl_commit_wait_msec(void)
