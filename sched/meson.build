@@ -9,7 +9,7 @@ sched_src = files(
     'backfill/journal.c', 'backfill/memo.c', 'backfill/placement.c', 'backfill/plan_bounds.c', 'backfill/planning.c', 'backfill/qos_move.c', 'backfill/request.c',
     'backfill/responsive_plans.c', 'backfill/resume.c', 'backfill/setup.c', 'backfill/unvisited.c', 'backfill/victim_list.c',
     'backfill/preemption.c', 'backfill/victims.c', 'backfill/visit.c', 'backfill/waiting.c', 'select/availability.c', 'select/view.c',
-    'state/resv_index.c', 'apply/resv_part.c', 'apply/resv_rights.c', 'gres/gpu_index.c', 'select/reserved_use.c',
+    'state/resv_index.c', 'apply/resv_part.c', 'apply/resv_plans.c', 'apply/resv_rights.c', 'gres/gpu_index.c', 'select/reserved_use.c',
     'backfill/held_limits.c', 'backfill/kept_places.c', 'backfill/lower_jobs.c', 'backfill/upcoming.c', 'policy/released_uncounted.c',
     'backfill/quota_preview.c',
     'backfill/home_search.c', 'backfill/promotion.c', 'policy/homes.c', 'backfill/home_nodes.c',

@@ -9,6 +9,7 @@
 #include "sched/job/evolve_job.h"
 #include "sched/apply/evolve_resv.h"
 #include "sched/apply/resv_part.h"
+#include "sched/apply/resv_plans.h"
 #include "sched/apply/resv_rights.h"
 #include "sched/gres/gpu_index.h"
 #include "sched/select/filter.h"
@@ -19,7 +20,6 @@
 #include "sched/needs/features.h"
 #include "sched/state/licence.h"
 #include "sched/record/merge.h"
-#include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/resv.h"
 #include "sched/state/resv_overlap.h"
@@ -671,16 +671,6 @@ static void set_active(struct sch_state *st, struct sch_resv *r, bool active)
 	sch__touch(st, &r->rec);
 }
 
-/* Plans were made around other reservations: what they promised cannot be kept, or need not. */
-static void forget_plans(struct sch_state *st)
-{
-	uint64_t id = 0;
-	for (struct sch_job *j = mu_map_next_u64(&st->plans, 0, &id); j; j = mu_map_next_u64(&st->plans, id + 1, &id)) {
-		sch__plan_clear(st, j);
-		sch__touch(st, &j->rec);
-	}
-}
-
 /* The caller then sets the flags of the nodes, once for all reservations that it has changed. */
 static void settle(struct sch_ev *ev, struct sch_resv *r)
 {
@@ -690,7 +680,7 @@ static void settle(struct sch_ev *ev, struct sch_resv *r)
 	set_active(st, r, r->row->start_usec <= ev->now && r->row->end_usec > ev->now);
 	move_ends(st, r);
 	sch__touch(st, &r->rec);
-	forget_plans(st);
+	sch__resv_drop_plans(ev);
 	sch__pass_restart(st);
 }
 
@@ -807,7 +797,7 @@ static void remove_reservation(struct sch_ev *ev, struct sch_resv *r)
 	sch__jobs_forget_resv(ev, r);
 	mu_map_del_str(&st->resvs, r->row->name);
 	sch__gone(st, &r->rec);
-	forget_plans(st);
+	sch__resv_drop_plans(ev);
 	sch__pass_restart(st);
 }
 
