@@ -381,11 +381,6 @@ void ctl_core_round(struct ctl *c)
 {
 	if (c->closing || !c->replica)
 		return;
-	if (ctl_finish_long_slice(c)) {
-		ctl_req_retry_waiting(c);
-		ctl_propose_flush(c, c->in_flight < CTL_IN_FLIGHT);
-		c->awaited_batches = c->in_flight;
-	}
 	bool may_decide = ctl_silence_settle(c);
 	if (may_decide)
 		ctl_decide(c);

@@ -120,7 +120,7 @@ def bench_full_site(bench):
         bench.row("a job ends, %s" % (" ".join(traits) or "plain"), now["ms_median"], "ms", released=before["ms_median"],
                   ratio=before["ms_median"] / now["ms_median"], worst=now["ms_max"], entries=now["entries_median"])
     bench.row("its longest slice", now["longest_slice_ms"], "ms", released=before["longest_slice_ms"],
-              ratio=before["longest_slice_ms"] / now["longest_slice_ms"], in_a_child=now["longest_in_child_ms"])
+              ratio=before["longest_slice_ms"] / now["longest_slice_ms"])
 
 
 def bench_site_growth(bench):
@@ -138,15 +138,14 @@ def bench_other_sites(bench):
     """A job's end on sites that each have a drawn half of the traits of cycle.c."""
     nodes, pending, sites = bench.sized((128, 1000, 5), (1024, 10000, 10), (1024, 10000, 30))
     usual = whole_cycles("end", nodes, pending, "brief")["ms_median"]
-    draw, slices, in_child = random.Random(1), [], 0.0
+    draw, slices = random.Random(1), []
     for _ in range(sites):
         traits = [trait for trait in TRAITS if draw.random() < 0.5]
         ended = whole_cycles("end", nodes, pending, "brief", *traits)
         slices.append(ended["longest_slice_ms"])
-        in_child = max(in_child, ended["longest_in_child_ms"])
         bench.row("a job ends, %s" % " ".join(traits), ended["ms_median"], "ms", ratio_to_usual=ended["ms_median"] / usual,
                   longest_slice_ms=slices[-1], submission_ms=whole_cycles("submit", 16, 500, *traits)["ms_median"])
-    bench.row("the longest slice of %d sites" % sites, max(slices), "ms", median_site=statistics.median(slices), in_a_child=in_child)
+    bench.row("the longest slice of %d sites" % sites, max(slices), "ms", median_site=statistics.median(slices))
     period = whole_cycles("period", nodes, pending)
     bench.row("new priorities, %d pending" % pending, period["ms_median"], "ms", longest_slice_ms=period["longest_slice_ms"])
 

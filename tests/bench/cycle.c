@@ -84,7 +84,7 @@ struct bench {
 	struct sch_state *st;
 	struct sch_changes changes;
 	int64_t now_usec;
-	uint64_t entries, plans_written, longest_slice_nsec, longest_in_child_nsec;
+	uint64_t entries, plans_written, longest_slice_nsec;
 	uint64_t trace_nsec[TRACE_SAMPLES];
 	size_t traces_left;
 };
@@ -477,17 +477,10 @@ static void settle(struct bench *b)
 		Mu__Event *e = NULL;
 
 		mu_arena_reset(&b->slice);
-		bool is_short =
-		    !b->is_filling && sch_try_decide(b->st, BUDGET, SCH_SHORT_SLICE_STEPS, &b->slice, &e);
+		sch_decide(b->st, b->is_filling ? UINT32_MAX : BUDGET, &b->slice, &e);
 		uint64_t nsec = cpu_nsec() - from;
 
 		b->longest_slice_nsec = MAX(b->longest_slice_nsec, nsec);
-		if (!is_short) { /* A controller does this in a child process. */
-			mu_arena_reset(&b->slice);
-			sch_decide(b->st, b->is_filling ? UINT32_MAX : BUDGET, &b->slice, &e);
-			nsec = cpu_nsec() - from - nsec;
-			b->longest_in_child_nsec = MAX(b->longest_in_child_nsec, nsec);
-		}
 		if (!e)
 			return;
 		if (b->traces_left && (e->decided->n_start || e->decided->n_preempt))
@@ -519,7 +512,6 @@ static void fill(struct bench *b, uint32_t pending)
 	}
 	b->is_filling = false;
 	b->longest_slice_nsec = 0;
-	b->longest_in_child_nsec = 0;
 }
 
 static const struct sch_job *any_running_job(struct bench *b)
@@ -595,7 +587,6 @@ static void measure(struct bench *b, enum event event)
 	print_samples("ms", nsec, count, 1e6);
 	print_samples("entries", entries, count, 1);
 	print_samples("plans", plans, count, 1);
-	printf("longest_in_child_ms %.3f\n", (double)b->longest_in_child_nsec / 1e6);
 	printf("longest_slice_ms %.3f\npending %u\nplanned %zu\n", (double)b->longest_slice_nsec / 1e6,
 	       b->st->pending, b->st->plans.count);
 }

@@ -6,8 +6,6 @@
  * While the file $MUSTER_FAULT_NO_SLICES exists, unfinished work gets no Ticks.
  * While the file $MUSTER_FAULT_NO_WRITES exists, a write to the query database waits, and puts a byte into that file.
  * $MUSTER_FAULT_NO_PIECES does the same to an admitted submission with a large script.
- * With $MUSTER_FAULT_LONG_SLICES, every slice is a long one. While that file exists, a child that is about to start a job
- * waits, and makes its PID the size of the file.
  * While the file $MUSTER_FAULT_VOID exists, decisions belong to the wrong cycle, and so are rejected when they are applied.
  * While the file $MUSTER_FAULT_HANG exists, a slice that starts a job does not return, and puts a byte into that file.
  * With $MUSTER_FAULT_GENERATION it dies as soon as it has begun a new generation. */
@@ -95,27 +93,12 @@ static void tamper_with_decision(const struct sch_state *st, Mu__Event *event)
 		stall("MUSTER_FAULT_HANG");
 }
 
-__typeof__(sch_try_decide) __real_sch_try_decide, __wrap_sch_try_decide;
 __typeof__(sch_decide) __real_sch_decide, __wrap_sch_decide;
-
-bool __wrap_sch_try_decide(const struct sch_state *st, uint32_t budget, uint64_t max_steps, struct mu_arena *arena,
-			   Mu__Event **ret)
-{
-	if (getenv("MUSTER_FAULT_LONG_SLICES") && max_steps != UINT64_MAX)
-		max_steps = 0;
-	bool is_complete = __real_sch_try_decide(st, budget, max_steps, arena, ret);
-
-	tamper_with_decision(st, *ret);
-	return is_complete;
-}
 
 int __wrap_sch_decide(const struct sch_state *st, uint32_t budget, struct mu_arena *arena, Mu__Event **ret)
 {
-	const char *file = getenv("MUSTER_FAULT_LONG_SLICES");
 	int code = __real_sch_decide(st, budget, arena, ret);
 
-	while (file && *ret && (*ret)->decided->n_start && truncate(file, getpid()) == 0)
-		usleep(10000);
 	tamper_with_decision(st, *ret);
 	return code;
 }

@@ -5,7 +5,7 @@ if get_option('b_sanitize') == 'none'
   endforeach
   # A musterd that dies at an event of the test's choice.
   executable('musterd', 'fault.c', objects: musterd_exe.extract_all_objects(recursive: false), dependencies: musterd_deps,
-    include_directories: root_inc, link_args: ['-Wl,--wrap=sch_evolve', '-Wl,--wrap=sch_decide', '-Wl,--wrap=sch_try_decide', '-Wl,--wrap=view_apply',
+    include_directories: root_inc, link_args: ['-Wl,--wrap=sch_evolve', '-Wl,--wrap=sch_decide', '-Wl,--wrap=view_apply',
       '-Wl,--wrap=sch_due_usec', '-Wl,--wrap=ctl_blobs_send_slice', '-Wl,--wrap=log_generation_advance'])
   # Programs of another planner version. These objects take the place of those in the libraries.
   other_planner_lib = static_library('other_planner', files('../../sched/backfill/decide.c', '../../sched/sim/capture.c', '../../query/audit/audit.c'),

@@ -74,8 +74,7 @@ RESERVED = [
         # The child must die with the agent, whose loop must not wait for a hung file system.
         "exec/agent/gpu_process.c",
         # The child goes on in the same program.
-        "log/os/daemon.c", "log/program/main.c", "exec/spank/", "cli/bench.c", "cli/doctor/child.c", "cli/submit/x11.c",
-        "log/ctld/commit/long_slice.c")),
+        "log/os/daemon.c", "log/program/main.c", "exec/spank/", "cli/bench.c", "cli/doctor/child.c", "cli/submit/x11.c")),
     ("get(pwnam|pwuid|grnam|grgid)_r|getgrouplist", "log/os/nss.h", ("log/os/nss.c",)),
     ("auth_open_reply", "log/client/client.h", ("log/auth/", "log/client/client.c")),
     # The settings that release 0.2.0 ignored. Every other rule has one gate, the feature version.

@@ -3,7 +3,6 @@
 
 #include "log/ctld/commit/decide.h"
 #include "log/ctld/commit/id_skip.h"
-#include "log/ctld/commit/long_slice.h"
 #include "log/ctld/commit/own_event.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/commit/propose.h"
@@ -14,9 +13,6 @@
 #include "log/ctld/runtime/post.h"
 #include "log/os/diag.h"
 #include "proto/config/keys.h"
-
-/* The next one is then computed on the core thread, where a crash is recorded (pass.h). */
-static bool long_slice_has_failed;
 
 static void keep_most(_Atomic uint64_t *most, uint64_t value)
 {
@@ -75,38 +71,27 @@ static bool should_wait_for_time(const struct ctl *c)
 	return nodes.silent < nodes.watched;
 }
 
-/* EVENT is NULL if the slice over BASIS has nothing to log. */
-static void propose_slice(struct ctl *c, Mu__Event *event, uint64_t basis, int64_t began_usec)
-{
-	count_slice(c, event ? event->decided : NULL, (uint64_t)(ctl_mono_usec() - began_usec));
-	if (!event) {
-		sch_note_no_decision(c->st, basis);
-		c->decide_void_pos = basis;
-		c->cycles_ended++;
-		return;
-	}
-	ctl_metrics_count_starts(c, event->decided);
-	/* The next slice tells from the log position whether anything else has happened (sched/backfill/quota_first.h). */
-	if (event->decided->cursor_out)
-		ctl_propose_flush(c, true);
-	ctl_propose_own(c, event);
-	ctl_propose_flush(c, true);
-}
-
-/* False if the slice takes more than MAX_STEPS. */
-static bool decide_on_core_thread(struct ctl *c, uint64_t max_steps)
+static void decide_slice(struct ctl *c)
 {
 	int64_t began_usec = ctl_mono_usec();
 	Mu__Event *event = NULL;
 
 	mu_arena_reset(&c->scratch);
 	ctl_pass_deciding(c, sch_pos(c->st));
-	bool is_complete = sch_try_decide(c->st, CTL_DECIDE_STEPS, max_steps, &c->scratch, &event);
-
+	sch_decide(c->st, CTL_DECIDE_STEPS, &c->scratch, &event);
 	ctl_pass_deciding(c, 0);
-	if (is_complete)
-		propose_slice(c, event, sch_pos(c->st), began_usec);
-	return is_complete;
+	count_slice(c, event ? event->decided : NULL, (uint64_t)(ctl_mono_usec() - began_usec));
+	if (!event) {
+		c->decide_void_pos = sch_pos(c->st);
+		c->cycles_ended++;
+		return;
+	}
+	ctl_metrics_count_starts(c, event->decided);
+	/* The next slice tells from the log position whether anything else has happened. */
+	if (event->decided->cursor_out)
+		ctl_propose_flush(c, true);
+	ctl_propose_own(c, event);
+	ctl_propose_flush(c, true);
 }
 
 bool ctl_wants_decide(const struct ctl *c)
@@ -135,29 +120,9 @@ void ctl_decide(struct ctl *c)
 		return;
 	if (c->opt.no_scheduling || !ctl_wants_decide(c) || ctl_decide_obstacle(c))
 		return;
-	if (ctl_long_slice_is_running() || c->awaited_batches)
-		return;
 	static uint64_t put_off_in;
-	if (ctl_should_put_off(c, &put_off_in) || decide_on_core_thread(c, SCH_SHORT_SLICE_STEPS))
-		return;
-	/* A silent node might report while a child gives it up. */
-	if (long_slice_has_failed || sch_node_loss_is_due(c->st) || !ctl_long_slice_start(c))
-		decide_on_core_thread(c, UINT64_MAX);
-	long_slice_has_failed = false;
-}
-
-bool ctl_finish_long_slice(struct ctl *c)
-{
-	struct ctl_long_slice slice;
-
-	if (!ctl_long_slice_take(c, &slice))
-		return false;
-	long_slice_has_failed = slice.has_failed;
-	if (!slice.has_failed && c->leader_ready && !c->suspect && c->term == slice.term) {
-		atomic_fetch_add(&c->n.long_slices, 1);
-		propose_slice(c, slice.event, slice.basis, slice.began_usec);
-	}
-	return true;
+	if (!ctl_should_put_off(c, &put_off_in))
+		decide_slice(c);
 }
 
 static bool needs_tick(struct ctl *c, int64_t due_usec)

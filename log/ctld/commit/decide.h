@@ -9,8 +9,6 @@ void ctl_decide(struct ctl *c);
 bool ctl_wants_decide(const struct ctl *c);
 /* Why the leader must not decide now, as a clause for administrators; or NULL. */
 const char *ctl_decide_obstacle(const struct ctl *c);
-/* Logs the result of a slice that a child process has computed (long_slice.h). False if none has ended. */
-bool ctl_finish_long_slice(struct ctl *c);
 /* Proposes a tick if the state needs one, or a purge does at PURGE_DUE_USEC, which is 0 if none waits. */
 void ctl_due(struct ctl *c, int64_t purge_due_usec);
 

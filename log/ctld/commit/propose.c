@@ -201,7 +201,6 @@ static void on_proposed(void *arg, int code, uint64_t pos)
 	struct ctl *c = b->ctl;
 
 	c->in_flight--;
-	c->awaited_batches -= c->awaited_batches > 0;
 	if (b->has_decided)
 		c->decided_in_flight = false;
 	c->tick_in_flight = false;

@@ -122,8 +122,6 @@ static size_t gather(struct ctl *c, struct gauge *g)
 	    "Units of scheduler work in all scheduling cycles.", c->n.pass_steps);
 	add(g, &n, "muster_pass_slices_total", NULL, NULL, METRICS_COUNTER,
 	    "Slices (bounded parts of a scheduling cycle) run.", c->n.pass_slices);
-	add(g, &n, "muster_pass_long_slices_total", NULL, NULL, METRICS_COUNTER,
-	    "Slices that a child process computed, because they were long.", c->n.long_slices);
 	add(g, &n, "muster_pass_seconds_total", NULL, NULL, METRICS_COUNTER,
 	    "Total duration of all scheduling cycles.", c->n.pass_usec);
 	add(g, &n, "muster_pass_steps", NULL, NULL, METRICS_GAUGE,

@@ -7,7 +7,6 @@
 #include <sys/random.h>
 
 #include "log/client/agent_check.h"
-#include "log/ctld/commit/long_slice.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/commit/split.h"
 #include "log/ctld/commit/unfinished.h"
@@ -65,19 +64,6 @@ static void wait_for_leader(struct ctl *c, struct ctl_req *req)
 	req->next = NULL;
 	*c->waiting_tail = req;
 	c->waiting_tail = &req->next;
-}
-
-/* The client hears of the wait before it would leave this controller, and then asks again. */
-static void wait_for_slice(struct ctl *c, struct ctl_req *req)
-{
-	enum { WAIT_MSEC = 1000, RETRY_MSEC = 10 };
-
-	if (!req->delayed_msec)
-		req->delayed_msec = ctl_mono_msec();
-	if (req->maybe_in_log || ctl_mono_msec() - req->delayed_msec < WAIT_MSEC)
-		wait_for_leader(c, req);
-	else
-		ctl_req_busy(c, req, RETRY_MSEC, "The controller is finishing a long scheduling decision; try again");
 }
 
 /* This controller keeps REQ no longer. A command repeats it until its own time is over. */
@@ -905,8 +891,6 @@ void ctl_req_dispatch(struct ctl *c, struct ctl_req *req)
 			ctl_req_fail(
 			    c, req, MU_ECORRUPT,
 			    "No majority of controllers agrees on the cluster state; requests are rejected.");
-		else if (ctl_long_slice_delays(req))
-			wait_for_slice(c, req);
 		else if (c->leader_ready && c->in_flight < CTL_IN_FLIGHT && !copy_is_flying(c, req) && ctl_quorum_now(c, NULL))
 			ctl_pacing_run(c, req, lead);
 		else

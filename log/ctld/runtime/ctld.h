@@ -138,7 +138,6 @@ struct ctl_options {
 struct ctl_counters {
 	_Atomic uint64_t requests, refused_busy, abandoned, refused_auth, refused_admit, refused_disk, refused_bad, queries, submits;
 	_Atomic uint64_t passes, pass_steps, pass_usec_last, pass_usec_max, starts;
-	_Atomic uint64_t long_slices;
 	_Atomic uint64_t pass_slices, pass_usec, pass_steps_last, pass_steps_max; /* of whole passes, but slices */
 	_Atomic uint64_t pass_depth, pass_planned; /* jobs that waited, that had a planned start, at the last pass */
 	_Atomic uint64_t pass_depth_sum, pass_planned_sum;
@@ -194,7 +193,6 @@ struct ctl {
 
 	struct ctl_batch *batch; /* being gathered; NULL: nothing */
 	unsigned in_flight;
-	unsigned awaited_batches; /* The next decision must see these, the oldest of those in flight. */
 	bool decided_in_flight, tick_in_flight, founded_in_flight;
 	uint64_t decide_void_pos; /* nothing to decide over this position */
 	uint64_t cycles_ended;    /* with nothing to log, or with a last decision that was not rejected */

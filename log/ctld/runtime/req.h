@@ -27,7 +27,6 @@ struct ctl_req {
 	struct ctl_req_quota quota;
 	struct ctl_pacing pacing;
 	int64_t deadline_msec; /* monotonic */
-	int64_t delayed_msec;  /* when it first waited for a long slice; 0: never */
 	unsigned parts_left;   /* events of it not yet committed */
 	int code;	       /* worst verdict so far */
 	struct sch_verdict verdict;
