@@ -6,6 +6,7 @@ asks for the eighth of the nodes that it owns. These variables change the run:
     MUSTER_BENCH_NODES     nodes, a multiple of 16; by default 64, 256 or 1,024 for the three sizes
     MUSTER_BENCH_PENDING   queued jobs; by default ten for each node, and at most 20,000
     MUSTER_BENCH_SECONDS   how long to measure
+    MUSTER_BENCH_WARM_UP   seconds of that load, without the owner, before measuring; 360 gives a steady state
     MUSTER_BENCH_CORES     the CPU time that each controller may use meanwhile, such as 0.25
     MUSTER_BENCH_BASELINE  a build directory, or the number of the previous release, to measure first
 """
@@ -31,6 +32,8 @@ RATE, PERIOD_USEC = 10, 100000
 SIZES = {(1, 1): 45, (1, 2): 15, (1, 4): 10, (1, 8): 20, (2, 8): 5, (4, 8): 3, (8, 8): 2}
 READERS = [("squeue", "-A", TEAMS[0]), ("squeue", "-t", "pending", "-q", "high"), ("sinfo",),
            ("sacct", "-aX", "-s", "completed", "-S", "now-60", "-E", "now")]
+REFILL, RECLAIM = ("freed GPU to the next start, 99th percentile", "ms"), ("owner's sbatch to its start", "s")
+TARGET_RATIOS = {REFILL: 100, RECLAIM: 8}  # By which 10,000 nodes are to be faster than under the previous release.
 Figures = dict[tuple[str, str], float]
 
 
@@ -117,11 +120,13 @@ class Load:
             if self.owner_state.startswith(("RUNNING", "COMPLET")):
                 self.owner_sec = time.monotonic() - asked
                 return
-            time.sleep(0.2)
+            time.sleep(0.05)
 
-    def apply(self, rng: random.Random) -> None:
+    def apply(self, rng: random.Random, reclaims: bool = True) -> None:
         """Submissions keep their pace however long the earlier ones take, so that a stall hits as many as it would at a site."""
-        threads = [threading.Thread(target=self.read, args=(words,)) for words in READERS] + [threading.Thread(target=self.reclaim)]
+        threads = [threading.Thread(target=self.read, args=(words,)) for words in READERS]
+        if reclaims:
+            threads.append(threading.Thread(target=self.reclaim))
         for thread in threads:
             thread.start()
         for count in range(int((self.end - self.began) * RATE)):
@@ -149,11 +154,16 @@ def measure(bench: benchlib.Bench, name: str, build: str, nodes: int) -> Figures
         site.fill()
         add_queue(site, rng, pending)
         time.sleep(seconds / 6)  # The first cycle preempts for the urgent jobs of the whole queue.
+        warm_up_sec = float(os.environ.get("MUSTER_BENCH_WARM_UP", 0))
+        if warm_up_sec:
+            site.start_ending()
+            Load(site, warm_up_sec).apply(rng, reclaims=False)
         node_failures, first_term = site.failed_node_requests(), term(site)
         for pid in benchlib.controller_pids(site.cluster) if cores else []:
             limits.enter_context(limited(pid, cores))
         cpu, load = benchlib.controllers_cpu(site.cluster), Load(site, seconds)
-        site.start_ending()
+        if not warm_up_sec:
+            site.start_ending()
         load.apply(rng)
         cpu = (benchlib.controllers_cpu(site.cluster) - cpu) / (time.monotonic() - load.began)
         limits.close()
@@ -167,7 +177,7 @@ def measure(bench: benchlib.Bench, name: str, build: str, nodes: int) -> Figures
         ("jobs that ended", ""): ends,
         ("  whose GPUs got another job", ""): len(delays),
         ("freed GPU to the next start, median", "ms"): percentile(delays, 50) * 1e3,
-        ("freed GPU to the next start, 99th percentile", "ms"): percentile(delays, 99) * 1e3,
+        REFILL: percentile(delays, 99) * 1e3,
         ("GPUs in use at the end", "%"): 100 * busy / (nodes * GPUS),
         ("sbatch, median", "ms"): percentile(load.submissions, 50) * 1e3,
         ("sbatch, 99th percentile", "ms"): percentile(load.submissions, 99) * 1e3,
@@ -178,7 +188,7 @@ def measure(bench: benchlib.Bench, name: str, build: str, nodes: int) -> Figures
         ("failed commands", ""): len(load.failures),
         ("failed requests of nodes", ""): node_failures,
         ("owner's jobs that started", "of 1"): int(not math.isnan(load.owner_sec)),
-        ("owner's sbatch to its start", "s"): load.owner_sec,
+        RECLAIM: load.owner_sec,
     }
 
 
@@ -186,7 +196,11 @@ def bench_live_site(bench: benchlib.Bench) -> None:
     nodes = int(os.environ.get("MUSTER_BENCH_NODES", bench.sized(64, 256, 1024)))
     *baselines, figures = (measure(bench, name, build, nodes) for name, build in gpu_site.builds().items())
     for key, value in figures.items():
-        bench.row(f"{nodes} nodes: {key[0]}", value, key[1],
-                  **{"baseline": round(other[key]) if other[key] > 100 else other[key] for other in baselines})
+        beside: dict[str, float] = {}
+        for other in baselines:
+            beside["baseline"] = round(other[key]) if other[key] > 100 else other[key]
+            if key in TARGET_RATIOS:
+                beside.update(ratio=other[key] / value, target_at_least=TARGET_RATIOS[key])
+        bench.row(f"{nodes} nodes: {key[0]}", value, key[1], **beside)
     for what in "elections", "failed commands", "failed requests of nodes":
         harness.equal(figures[what, ""], 0, what)

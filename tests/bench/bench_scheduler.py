@@ -2,7 +2,6 @@
 import gzip
 import json
 import os
-import random
 import re
 import statistics
 import subprocess
@@ -33,7 +32,6 @@ EVOLVE = "tests/sched/bench_evolve"
 CYCLE = "tests/sched/bench_cycle"
 SUBMISSION_TARGET_MS, END_TARGET_MS, MONTH_TARGET_SEC = 2, 20, 30
 FULL_SITE = ("diverse", "quotas", "preempting", "blocks")
-TRAITS = "diverse arrays partitions reserved blocks typed limits preempting licenses responsive quotas".split()
 FULL_SITE_TARGET_RATIO = 3  # To the cycle without traits.
 OPENB_FILES = {"--openb": "openb_node_list_gpu_node.csv", "--tasks": "openb_pod_list_default.csv"}
 BUILD = os.environ.get("MUSTER_BUILD") or str(release_build.TOP / "build")
@@ -65,10 +63,10 @@ def bench_diverse_queue(bench):
                   with_200_requests=alike, ratio=diverse / max(alike, 0.1), target_at_most=10, longest_slice_ms=longest)
 
 
-def whole_cycles(*words, build=BUILD):
+def whole_cycles(*words, program=os.path.join(BUILD, CYCLE), limit_sec=900):
     """The figures that bench_cycle prints, by name."""
     # As a child of timeout(1), it does not inherit the peak memory of this process.
-    _, out = run("timeout", "--verbose", 900, os.path.join(build, CYCLE), *words)
+    _, out = run("timeout", "--verbose", limit_sec, program, *words)
     return {name: float(value) for name, value in map(str.split, out.splitlines())}
 
 
@@ -107,47 +105,6 @@ def bench_whole_cycle(bench):
               days=month["days"])
     judgement.at_most("a simulation", "seconds", month["seconds"] / slowness, MONTH_TARGET_SEC)
     bench.conclude(judgement)
-
-
-def bench_full_site(bench):
-    """A job's end with and without the traits of FULL_SITE, beside the previous release."""
-    if bench.size == "ci":
-        bench.say("skipped: this needs a larger size")
-        return
-    released = baseline_build(CYCLE)
-    for traits in (), FULL_SITE:
-        before, now = (whole_cycles("end", 1024, 10000, *traits, build=build) for build in (released, BUILD))
-        bench.row("a job ends, %s" % (" ".join(traits) or "plain"), now["ms_median"], "ms", released=before["ms_median"],
-                  ratio=before["ms_median"] / now["ms_median"], worst=now["ms_max"], entries=now["entries_median"])
-    bench.row("its longest slice", now["longest_slice_ms"], "ms", released=before["longest_slice_ms"],
-              ratio=before["longest_slice_ms"] / now["longest_slice_ms"])
-
-
-def bench_site_growth(bench):
-    """A job's end and a wide reclaim on a full site, and on one with ten times the nodes and jobs."""
-    nodes, pending = bench.sized((32, 200), (128, 1000), (1024, 10000))
-    for event, what in ("end", "a job ends"), ("reclaim", "an owner reclaims an eighth"):
-        small, large = (whole_cycles(event, times * nodes, times * pending, "brief", *FULL_SITE) for times in (1, 10))
-        bench.row("%s, %d nodes" % (what, 10 * nodes), large["ms_median"], "ms", with_a_tenth=small["ms_median"],
-                  ratio=large["ms_median"] / small["ms_median"], target_at_most=15, longest_slice_ms=large["longest_slice_ms"])
-    bench.row("memory, %d nodes" % (10 * nodes), large["peak_mib"], "MiB", with_a_tenth=small["peak_mib"],
-              ratio=large["peak_mib"] / small["peak_mib"], target_at_most=12)
-
-
-def bench_other_sites(bench):
-    """A job's end on sites that each have a drawn half of the traits of cycle.c."""
-    nodes, pending, sites = bench.sized((128, 1000, 5), (1024, 10000, 10), (1024, 10000, 30))
-    usual = whole_cycles("end", nodes, pending, "brief")["ms_median"]
-    draw, slices = random.Random(1), []
-    for _ in range(sites):
-        traits = [trait for trait in TRAITS if draw.random() < 0.5]
-        ended = whole_cycles("end", nodes, pending, "brief", *traits)
-        slices.append(ended["longest_slice_ms"])
-        bench.row("a job ends, %s" % " ".join(traits), ended["ms_median"], "ms", ratio_to_usual=ended["ms_median"] / usual,
-                  longest_slice_ms=slices[-1], submission_ms=whole_cycles("submit", 16, 500, *traits)["ms_median"])
-    bench.row("the longest slice of %d sites" % sites, max(slices), "ms", median_site=statistics.median(slices))
-    period = whole_cycles("period", nodes, pending)
-    bench.row("new priorities, %d pending" % pending, period["ms_median"], "ms", longest_slice_ms=period["longest_slice_ms"])
 
 
 def bench_longest_slice(bench):

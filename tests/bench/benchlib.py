@@ -62,7 +62,7 @@ class Bench:
 
 def baseline_build(*targets):
     """The build to compare with in the same run: $MUSTER_BENCH_BASELINE, or else the previous release's TARGETS at -O2."""
-    if os.environ.get("MUSTER_BENCH_BASELINE"):
+    if os.environ.get("MUSTER_BENCH_BASELINE", "") not in ("", release_build.PREVIOUS):
         return os.environ["MUSTER_BENCH_BASELINE"]
     if not release_build.available():
         raise harness.Skip("the released commit is not in this repository")

@@ -4,6 +4,10 @@
  *     bench_cycle stranger NODES PENDING [TRAIT...] a submission starts under a limit, behind a user's flood in another account
  *     bench_cycle teammate NODES PENDING [TRAIT...] the same in the account of the flood; both need the trait "limits"
  *     bench_cycle end NODES PENDING [TRAIT...]      a job ends before its limit
+ *     bench_cycle cancel NODES PENDING [TRAIT...]   a pending job that has a plan is cancelled
+ *     bench_cycle drain NODES PENDING [TRAIT...]    a node is drained
+ *     bench_cycle reserve NODES PENDING [TRAIT...]  a node is reserved for one of the next hours
+ *     bench_cycle all NODES PENDING [TRAIT...]      end, submit, cancel, drain and reserve, each just filled and steady
  *     bench_cycle period NODES PENDING [TRAIT...]   five minutes pass, and all priorities are computed again
  *     bench_cycle reclaim NODES PENDING [TRAIT...]  an account that has lent its whole quota asks for all of it; needs "quotas"
  *     bench_cycle quota NODES PENDING [TRAIT...]    the longest entry after each kind of change to quotas, without a cycle
@@ -13,7 +17,10 @@
  *
  * A sample lasts from the event until the scheduler has nothing left to say, and includes applying every decision.
  * Requests range from one GPU to eight nodes, with fair share, account limits and QOS preemption. The traits of
- * enum trait vary the site and its jobs. The word "brief" among them takes fewer samples. Prints lines of a name and a number. */
+ * enum trait vary the site and its jobs. The word "brief" among them takes fewer samples. Samples begin when the queue has
+ * just been filled; with the word "steady", after six more minutes of ends and submissions. Prints lines of a name and a number.
+ *
+ * The benchmarks also compile this file against the previous release, so it must use nothing that is newer. */
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,17 +40,20 @@ enum {
 	ACCOUNTS = 8,
 	USERS = 40,
 	SAMPLES_MAX = 101,
+	SAMPLES = 21,
 	BRIEF_SAMPLES = 11,
 	TRACE_SAMPLES = 21,
 	BLOCK_NODES = 16,
 	ARRAY_TASKS = 50,
 	PERIOD_SEC = 300,
 	HOUR_SEC = 3600,
+	STEADY_SEC = 360,
+	STEADY_STEP_SEC = 10,
+	NODES_PER_STEADY_END = 100, /* in one step */
 	LOAD_PERCENT = 95
 };
-static const char USAGE[] =
-    "usage: bench_cycle submit|stranger|teammate|end|period|reclaim|quota|trace|queue|month NODES JOBS "
-    "[TRAIT...]";
+static const char USAGE[] = "usage: bench_cycle EVENT|all|quota|trace|queue|month NODES JOBS [TRAIT...]; "
+			    "see tests/bench/cycle.c";
 static const int64_t BEGIN_USEC = INT64_C(1790000000) * SCH_USEC;
 
 enum trait {
@@ -69,15 +79,27 @@ static const char *const trait_name[TRAITS] = {
 };
 static const char *const gpu_type[] = {"a100", "h100"};
 
-enum event { SUBMISSION, STRANGER, TEAMMATE, END, PERIOD, RECLAIM };
+enum event { END, SUBMISSION, CANCEL, DRAIN, RESERVE, STRANGER, TEAMMATE, PERIOD, RECLAIM, EVENTS };
+/* Most events change the site for good, and in more periods jobs would reach their limits. */
+static const struct {
+	const char *name;
+	size_t samples;
+} events[EVENTS] = {
+    [END] = {"end", SAMPLES_MAX},	[SUBMISSION] = {"submit", SAMPLES},
+    [CANCEL] = {"cancel", SAMPLES},	[DRAIN] = {"drain", SAMPLES},
+    [RESERVE] = {"reserve", SAMPLES},	[STRANGER] = {"stranger", SAMPLES},
+    [TEAMMATE] = {"teammate", SAMPLES}, [PERIOD] = {"period", 5},
+    [RECLAIM] = {"reclaim", 1},
+};
 
 struct bench {
-	struct mu_arena arena, slice;
+	struct mu_arena arena, slice; /* The first is reset between batches of events. */
 	struct mu_seed seed;
 	uint32_t nodes;
 	bool has[TRAITS];
 	bool is_flood; /* all drawn jobs are those of user0 */
-	bool is_brief;
+	bool is_steady;
+	size_t samples_max;
 	bool is_filling; /* that is not measured, and so needs no slices */
 	bool has_lender; /* the last account has no drawn jobs */
 	struct sch_sim *sim;
@@ -224,25 +246,34 @@ static void add_accounts(struct bench *b)
 	}
 }
 
+static Mu__Event *reservation_event(struct bench *b, char *name, char *nodes, int64_t start_usec)
+{
+	Mu__Event *e = new_event(b, MU__EVENT__KIND_RESERVATION_CHANGED);
+	Mu__ReservationChanged *change = NEW(b, Mu__ReservationChanged, MU__RESERVATION_CHANGED__INIT);
+
+	change->row = NEW(b, Mu__ReservationRow, MU__RESERVATION_ROW__INIT);
+	change->row->name = name;
+	change->row->nodes = nodes;
+	change->row->user = list_of(b, e->author->user);
+	change->row->n_user = 1;
+	SCH_SET(change->row, start_usec, start_usec);
+	SCH_SET(change, duration_sec, HOUR_SEC);
+	SCH_SET(change, set_users, true);
+	SCH_SET(change, create, true);
+	e->reservation_changed = change;
+	return e;
+}
+
 /* Four nodes for an hour, every two hours. */
 static void add_reservations(struct bench *b)
 {
 	for (uint32_t i = 0; i < b->nodes / 10; i++) {
-		Mu__Event *e = new_event(b, MU__EVENT__KIND_RESERVATION_CHANGED);
-		Mu__ReservationChanged change = MU__RESERVATION_CHANGED__INIT;
-		Mu__ReservationRow row = MU__RESERVATION_ROW__INIT;
+		Mu__Event *e =
+		    reservation_event(b, mu_arena_printf(&b->arena, "r%u", i),
+				      mu_arena_printf(&b->arena, "n[%u-%u]", 10 * i + 1, 10 * i + 4),
+				      BEGIN_USEC + (int64_t)(i + 1) * 2 * HOUR_SEC * SCH_USEC);
 		struct mu_err err = {0};
 
-		row.name = mu_arena_printf(&b->arena, "r%u", i);
-		row.nodes = mu_arena_printf(&b->arena, "n[%u-%u]", 10 * i + 1, 10 * i + 4);
-		row.user = list_of(b, e->author->user);
-		row.n_user = 1;
-		SCH_SET(&row, start_usec, BEGIN_USEC + (int64_t)(i + 1) * 2 * HOUR_SEC * SCH_USEC);
-		change.row = &row;
-		SCH_SET(&change, duration_sec, HOUR_SEC);
-		SCH_SET(&change, set_users, true);
-		SCH_SET(&change, create, true);
-		e->reservation_changed = &change;
 		require(sch_sim_event(b->sim, e, &err) == 0, err.text);
 	}
 }
@@ -439,6 +470,44 @@ static void end(struct bench *b, const struct sch_job *job)
 	}
 }
 
+static void cancel(struct bench *b, uint32_t id)
+{
+	Mu__Event *e = new_event(b, MU__EVENT__KIND_JOB_SIGNAL);
+
+	e->job_signal = NEW(b, Mu__JobSignal, MU__JOB_SIGNAL__INIT);
+	e->job_signal->job = &id;
+	e->job_signal->n_job = 1;
+	apply(b, e);
+	require(sch__job(b->st, id)->state == JOB_CANCELLED, "a job was not cancelled");
+}
+
+/* Samples drain different nodes, spread over the cluster. */
+static void drain(struct bench *b, uint32_t sample)
+{
+	Mu__Event *e = new_event(b, MU__EVENT__KIND_NODE_UPDATE);
+	char *name = mu_arena_printf(&b->arena, "n%u", 1 + sample * b->nodes / SAMPLES);
+
+	e->node_update = NEW(b, Mu__NodeUpdate, MU__NODE_UPDATE__INIT);
+	e->node_update->node = list_of(b, name);
+	e->node_update->n_node = 1;
+	e->node_update->state = (char *)"DRAIN";
+	e->node_update->reason = (char *)"benchmark";
+	apply(b, e);
+	require(!sch__node(b->st, name)->usable, "a node was not drained");
+}
+
+/* The node is none of those that the trait RESERVED takes. Its jobs may run into the reservation. */
+static void reserve(struct bench *b, uint32_t sample)
+{
+	uint32_t node = 10 * (sample * (b->nodes / 10) / SAMPLES) + 7;
+	Mu__Event *e = reservation_event(b, mu_arena_printf(&b->arena, "new%u", sample),
+					 mu_arena_printf(&b->arena, "n%u", node),
+					 b->now_usec + (int64_t)(sample + 1) * HOUR_SEC * SCH_USEC);
+
+	SCH_SET(e->reservation_changed->row, flags, RESV_FLAG_IGNORE_JOBS);
+	apply(b, e);
+}
+
 static Mu__Event *tick_event(struct bench *b)
 {
 	Mu__Event *e = new_event(b, MU__EVENT__KIND_TICK);
@@ -506,23 +575,54 @@ static void fill(struct bench *b, uint32_t pending)
 		uint32_t batch = b->st->pending < 20 ? 1 + b->nodes / 64 : 1 + (pending - b->st->pending) / 2;
 
 		b->now_usec += 7 * SCH_USEC;
-		for (uint32_t i = 0; i < batch; i++)
+		for (uint32_t i = 0; i < batch; i++) {
 			submit(b, draw_job(b));
+			mu_arena_reset(&b->arena);
+		}
 		settle(b);
 	}
 	b->is_filling = false;
-	b->longest_slice_nsec = 0;
 }
 
-static const struct sch_job *any_running_job(struct bench *b)
+static const struct sch_job *any_job_in(struct bench *b, uint32_t state)
 {
 	for (;;) {
 		const struct sch_job *job =
 		    sch__job(b->st, mu_seed_below(&b->seed, b->st->cluster->next_job_id));
 
-		if (job && job->state == JOB_RUNNING)
+		if (job && job->state == state)
 			return job;
 	}
+}
+
+/* Under tight limits no job has a plan, and any pending one will do. */
+static uint32_t any_planned_job(struct bench *b)
+{
+	uint64_t id = 0;
+
+	require(b->st->pending > 0, "no job is left to cancel");
+	if (b->st->plans.count == 0)
+		return any_job_in(b, JOB_PENDING)->id;
+	for (uint64_t left = 1 + mu_seed_below(&b->seed, b->st->plans.count); left > 0; left--)
+		(void)mu_map_next_u64(&b->st->plans, id + 1, &id);
+	return (uint32_t)id;
+}
+
+/* On 1,000 nodes, one job ends and one arrives for each second; on a larger site, as many more. */
+static void make_steady(struct bench *b)
+{
+	b->is_filling = true;
+	for (int sec = 0; sec < STEADY_SEC; sec += STEADY_STEP_SEC) {
+		b->now_usec += STEADY_STEP_SEC * SCH_USEC;
+		tick(b);
+		for (uint32_t i = 0; i < MAX(b->nodes / NODES_PER_STEADY_END, 1); i++) {
+			end(b, any_job_in(b, JOB_RUNNING));
+			submit(b, draw_job(b));
+		}
+		settle(b);
+		mu_arena_reset(&b->arena);
+	}
+	b->is_filling = false;
 }
 
 static int by_value(const void *a, const void *b)
@@ -532,7 +632,7 @@ static int by_value(const void *a, const void *b)
 	return (int)(x > y) - (int)(x < y);
 }
 
-static void print_samples(const char *name, uint64_t *v, size_t count, double unit)
+static void print_samples(const char *prefix, const char *name, uint64_t *v, size_t count, double unit)
 {
 	uint64_t sum = 0;
 
@@ -541,38 +641,67 @@ static void print_samples(const char *name, uint64_t *v, size_t count, double un
 		sum += v[i];
 	uint64_t median = v[count / 2];
 
-	printf("%s_median %.3f\n%s_mean %.3f\n%s_max %.3f\n", name, (double)median / unit, name,
-	       (double)sum / (double)count / unit, name, (double)v[count - 1] / unit);
+	printf("%s%s_median %.3f\n", prefix, name, (double)median / unit);
+	printf("%s%s_mean %.3f\n", prefix, name, (double)sum / (double)count / unit);
+	printf("%s%s_max %.3f\n", prefix, name, (double)v[count - 1] / unit);
 }
 
-static void measure(struct bench *b, enum event event)
+/* The job that EVENT ends or cancels, or 0. Choosing it is not part of the sample. */
+static uint32_t choose_job(struct bench *b, enum event event)
 {
-	/* Submissions lengthen the queue, and in more periods jobs would reach their limits. */
-	static const size_t samples[] = {[SUBMISSION] = 21,   [STRANGER] = 21, [TEAMMATE] = 21,
-					 [END] = SAMPLES_MAX, [PERIOD] = 5,    [RECLAIM] = 1};
+	if (event == END)
+		return any_job_in(b, JOB_RUNNING)->id;
+	if (event == CANCEL)
+		return any_planned_job(b);
+	return 0;
+}
+
+static void cause(struct bench *b, enum event event, uint32_t sample, uint32_t job)
+{
+	switch (event) {
+	case END:
+		end(b, sch__job(b->st, job));
+		break;
+	case SUBMISSION:
+		submit(b, draw_job(b));
+		break;
+	case CANCEL:
+		cancel(b, job);
+		break;
+	case DRAIN:
+		drain(b, sample);
+		break;
+	case RESERVE:
+		reserve(b, sample);
+		break;
+	case PERIOD:
+		tick(b);
+		break;
+	case RECLAIM:
+		submit(b, wide_job(b));
+		break;
+	default:
+		submit(b, last_job(b, event == TEAMMATE ? ACCOUNTS : 1));
+	}
+}
+
+/* The names of the figures begin with PREFIX. */
+static void measure(struct bench *b, enum event event, const char *prefix)
+{
 	uint64_t nsec[SAMPLES_MAX], entries[SAMPLES_MAX], plans[SAMPLES_MAX];
-	size_t count = b->is_brief ? MIN(samples[event], BRIEF_SAMPLES) : samples[event];
+	size_t count = MIN(events[event].samples, b->samples_max);
 	uint32_t next_id = b->st->cluster->next_job_id;
-	struct rusage usage;
 	uint32_t pending = b->st->pending;
 
-	for (size_t i = 0; i < count; i++) {
-		const struct sch_job *job = event == END ? any_running_job(b) : NULL;
+	b->longest_slice_nsec = 0;
+	for (uint32_t i = 0; i < count; i++) {
+		uint32_t job = choose_job(b, event);
 		uint64_t from = cpu_nsec();
 
 		b->now_usec += (event == PERIOD ? PERIOD_SEC : 1) * SCH_USEC;
 		b->entries = 0;
 		b->plans_written = 0;
-		if (event == END)
-			end(b, job);
-		else if (event == PERIOD)
-			tick(b);
-		else if (event == RECLAIM)
-			submit(b, wide_job(b));
-		else if (event == SUBMISSION)
-			submit(b, draw_job(b));
-		else
-			submit(b, last_job(b, event == TEAMMATE ? ACCOUNTS : 1));
+		cause(b, event, i, job);
 		settle(b);
 		require(!b->is_flood || b->st->pending == pending, "the submitted job has not started");
 		nsec[i] = cpu_nsec() - from;
@@ -582,13 +711,66 @@ static void measure(struct bench *b, enum event event)
 	require(b->st->cluster->starts_void == 0, "a start was rejected");
 	require(event != RECLAIM || sch__job(b->st, next_id)->state == JOB_RUNNING,
 		"the owner's job has not started");
+	print_samples(prefix, "ms", nsec, count, 1e6);
+	print_samples(prefix, "entries", entries, count, 1);
+	print_samples(prefix, "plans", plans, count, 1);
+	printf("%slongest_slice_ms %.3f\n", prefix, (double)b->longest_slice_nsec / 1e6);
+	printf("%spending %u\n%splanned %zu\n", prefix, b->st->pending, prefix, b->st->plans.count);
+}
+
+/* A large site takes long to fill, so the events share that. Each has a copy of the state, whose first cycle is not measured. */
+static void measure_on_copies(struct bench *b, const char *state_name)
+{
+	struct sch_state *original = b->st;
+	struct mu_seed seed = b->seed;
+	int64_t now_usec = b->now_usec;
+
+	for (enum event event = END; event <= RESERVE; event++) {
+		struct mu_err err = {0};
+
+		b->st = h_copy(original, &err);
+		require(b->st, err.text);
+		settle(b);
+		measure(b, event, mu_arena_printf(&b->arena, "%s_%s_", state_name, events[event].name));
+		sch_changes_reset(&b->changes);
+		sch_state_free(b->st);
+		b->seed = seed;
+		b->now_usec = now_usec;
+	}
+	b->st = original;
+}
+
+static void print_memory(void)
+{
+	struct rusage usage;
+
 	require(getrusage(RUSAGE_SELF, &usage) == 0, "getrusage failed");
 	printf("peak_mib %ld\n", usage.ru_maxrss / 1024);
-	print_samples("ms", nsec, count, 1e6);
-	print_samples("entries", entries, count, 1);
-	print_samples("plans", plans, count, 1);
-	printf("longest_slice_ms %.3f\npending %u\nplanned %zu\n", (double)b->longest_slice_nsec / 1e6,
-	       b->st->pending, b->st->plans.count);
+}
+
+static void measure_all(struct bench *b, uint32_t pending)
+{
+	b->samples_max = MIN(b->samples_max, SAMPLES);
+	fill(b, pending);
+	measure_on_copies(b, "filled");
+	make_steady(b);
+	measure_on_copies(b, "steady");
+}
+
+static void measure_one(struct bench *b, enum event event, uint32_t pending)
+{
+	uint64_t from = cpu_nsec();
+
+	b->is_flood = event == STRANGER || event == TEAMMATE;
+	require(!b->is_flood || b->has[LIMITS], "stranger and teammate need the trait limits");
+	b->has_lender = event == RECLAIM;
+	require(!b->has_lender || b->has[QUOTAS], "reclaim needs the trait quotas");
+	fill(b, pending);
+	printf("fill_seconds %.2f\nrunning %zu\n", (double)(cpu_nsec() - from) / 1e9, b->st->running.count);
+	if (b->is_steady)
+		make_steady(b);
+	measure(b, event, "");
+	print_memory();
 }
 
 static void measure_traces(struct bench *b)
@@ -596,11 +778,11 @@ static void measure_traces(struct bench *b)
 	for (b->traces_left = TRACE_SAMPLES; b->traces_left; settle(b)) {
 		b->now_usec += SCH_USEC;
 		for (int i = 0; i < 10; i++) {
-			end(b, any_running_job(b));
+			end(b, any_job_in(b, JOB_RUNNING));
 			submit(b, draw_job(b));
 		}
 	}
-	print_samples("ms", b->trace_nsec, TRACE_SAMPLES, 1e6);
+	print_samples("", "ms", b->trace_nsec, TRACE_SAMPLES, 1e6);
 }
 
 static void measure_quota_changes(struct bench *b)
@@ -685,7 +867,7 @@ static void simulate(struct bench *b, uint32_t count)
 	require(figures.started == count, "not all jobs have started");
 	for (uint32_t i = 0; i < count; i++)
 		wait_sec += (double)(jobs[i].start_usec - jobs[i].submit_usec) / 1e6;
-	printf("seconds %.2f\ndays %.1f\npending_max %u\nmean_wait_sec %.3f\n",
+	printf("seconds %.3f\ndays %.1f\npending_max %u\nmean_wait_sec %.3f\n",
 	       (double)(cpu_nsec() - from) / 1e9, (double)(at - BEGIN_USEC) / 86400e6, figures.waiting_max,
 	       wait_sec / count);
 }
@@ -703,28 +885,24 @@ static void set_trait(struct bench *b, const char *name)
 
 static enum event event_named(const char *name)
 {
-	if (strcmp(name, "end") == 0)
-		return END;
-	if (strcmp(name, "period") == 0)
-		return PERIOD;
-	if (strcmp(name, "reclaim") == 0)
-		return RECLAIM;
-	if (strcmp(name, "stranger") == 0)
-		return STRANGER;
-	if (strcmp(name, "teammate") == 0)
-		return TEAMMATE;
-	require(strcmp(name, "submit") == 0, USAGE);
-	return SUBMISSION;
+	enum event event = 0;
+
+	while (event < EVENTS && strcmp(events[event].name, name) != 0)
+		event++;
+	require(event < EVENTS, USAGE);
+	return event;
 }
 
 int main(int argc, char **argv)
 {
-	struct bench b = {0};
+	struct bench b = {.samples_max = SAMPLES_MAX};
 
 	require(argc > 3, USAGE);
 	for (int i = 4; i < argc; i++) {
 		if (strcmp(argv[i], "brief") == 0)
-			b.is_brief = true;
+			b.samples_max = BRIEF_SAMPLES;
+		else if (strcmp(argv[i], "steady") == 0)
+			b.is_steady = true;
 		else
 			set_trait(&b, argv[i]);
 	}
@@ -737,6 +915,9 @@ int main(int argc, char **argv)
 	b.changes.keep_rows = true;
 	mu_seed_init(&b.seed, 1);
 	found(&b);
+	MU_CLEANUP(mu_arena_free) struct mu_arena site = b.arena; /* The simulator may refer to it. */
+
+	b.arena = (struct mu_arena){0};
 	if (strcmp(argv[1], "month") == 0) {
 		simulate(&b, jobs);
 	} else if (strcmp(argv[1], "queue") == 0) {
@@ -748,15 +929,10 @@ int main(int argc, char **argv)
 	} else if (strcmp(argv[1], "quota") == 0) {
 		fill(&b, jobs);
 		measure_quota_changes(&b);
+	} else if (strcmp(argv[1], "all") == 0) {
+		measure_all(&b, jobs);
 	} else {
-		enum event event = event_named(argv[1]);
-
-		b.is_flood = event == STRANGER || event == TEAMMATE;
-		require(!b.is_flood || b.has[LIMITS], "stranger and teammate need the trait limits");
-		b.has_lender = event == RECLAIM;
-		require(!b.has_lender || b.has[QUOTAS], "reclaim needs the trait quotas");
-		fill(&b, jobs);
-		measure(&b, event);
+		measure_one(&b, event_named(argv[1]), jobs);
 	}
 	sch_state_free(b.st);
 	sch_sim_free(b.sim);
