@@ -52,14 +52,6 @@
 /* Nodes that have too few CPUs free, which two numbers tell, go for one look at a node. */
 #define SCH_PASSED_PER_STEP 8u
 
-/* Every cycle examines this many jobs of a partition in full, which keeps their pending reasons current. Jobs
- * behind them are first compared with the total of what is free. */
-#define SCH_FULL_VISITS 1000u
-
-/* A job gets no first plan while this many ahead of it in its partition wait for nodes, or twice bf_max_job_test
- * if that is more. Otherwise a full backfill window would be searched again for every job of the queue. */
-#define SCH_PLAN_DEPTH 1000u
-
 /* Every slice repeats its setup. Where that takes more steps than this, the slice may work for as long again. */
 #define SCH_LONG_SETUP_STEPS 30000u
 

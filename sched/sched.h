@@ -222,21 +222,9 @@ void sch_node_silence(const struct sch_state *st, struct sch_silence *ret);
  * be logged. The same State and budget give the same bytes. Changes nothing. */
 int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_arena *arena,
 	       Mu__Event **ret_event);
-/* The same, but it gives up and returns false once the slice has taken MAX_STEPS, its setup included. */
-bool sch_try_decide(const struct sch_state *st, uint32_t budget_steps, uint64_t max_steps, struct mu_arena *arena,
-		    Mu__Event **ret_event);
-enum { SCH_SHORT_SLICE_STEPS = 100000 }; /* what the core thread of a controller spends on one slice */
-/* For sch_wants_decide: sch_decide has given no event on a copy of the state at the position BASIS. */
-void sch_note_no_decision(const struct sch_state *st, uint64_t basis);
-/* A shortcut of the scheduling cycle is a cache, an early exit or a skipped job. None changes a start, plan, preemption,
- * resumption or stop of a cycle, which tests show by setting this between two calls of sch_decide. The pending reasons of
- * skipped jobs can be out of date, and slices end at other places. */
-enum sch_shortcuts {
-	SCH_SHORTCUTS_ON,
-	SCH_SHORTCUTS_OFF,
-	SCH_SHORTCUTS_EAGER /* those for long queues also apply to short ones */
-};
-void sch_set_shortcuts(const struct sch_state *st, enum sch_shortcuts shortcuts);
+/* The one switch for tests. With it, no class of pending jobs sleeps, and a cycle remembers no answer. That changes no start,
+ * plan, preemption, resumption or stop, which tests show by setting it between two calls of sch_decide. Slices end at other places. */
+void sch_wake_everything(const struct sch_state *st, bool wakes);
 
 /* ---- what State says of shares and priorities; rows in ARENA, texts of shares borrowed from State ---- */
 /* Association number INDEX of the tree, parents before children; MU_ENOENT behind the last. */

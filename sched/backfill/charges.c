@@ -49,6 +49,7 @@ static void find_claimed_homes(struct sch_cycle *c, struct sch_charge *charge)
 					 charge->demand.rows, (uint32_t)charge->demand.v[SCH_TRES_NODE]);
 	charge->tenant.end_usec = charge->end_usec;
 	sch__find_homes(c, &(struct sch_home_request){charge->part, .has_promise = true}, &charge->tenant);
+	charge->claim->borrows = charge->tenant.holder != charge->tenant.leaf;
 }
 
 static const struct sch_charge *add(struct sch_cycle *c, const struct sch_charge *model, bool is_under_quotas)
@@ -120,11 +121,11 @@ void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job)
 {
 	if (!has_accounts(c) || !c->has_claims)
 		return;
-	const struct sch_plan *claim = sch__line_plans(sch__cycle_line(c), job->id);
+	struct sch_plan *claim = sch__line_plans(sch__cycle_line(c), job->id);
 	struct sch_list wanted = {0};
 
 	for (; claim && claim->claim; claim = claim->next)
-		sch__list_add(c, &wanted, (void *)claim);
+		sch__list_add(c, &wanted, claim);
 	for (struct sch_charge *charge = sch__read_notes(c, job->id)->charges; charge;
 	     charge = charge->next) {
 		size_t i = 0;
@@ -133,10 +134,12 @@ void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job)
 			continue;
 		while (i < wanted.count && wanted.v[i] != charge->claim)
 			i++;
-		if (i < wanted.count)
+		if (i < wanted.count) {
 			wanted.v[i] = wanted.v[--wanted.count];
-		else
-			toggle(&(struct change){c, charge});
+			continue;
+		}
+		toggle(&(struct change){c, charge});
+		sch__note_freed(c, true);
 	}
 	for (size_t i = 0; i < wanted.count; i++) {
 		claim = wanted.v[i];

@@ -15,7 +15,7 @@ struct sch_charge {
 	bool is_cancelled;
 	const struct sch_job *job;
 	const struct sch_part *part;
-	const struct sch_plan *claim; /* for which it stands; may be NULL */
+	struct sch_plan *claim; /* for which it stands; may be NULL */
 	int64_t end_usec;
 	struct sch_demand demand;
 	struct sch_quota_load load; /* has no leaf if it holds nothing with a quota */

@@ -10,6 +10,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/launch_retry.h"
 #include "sched/state/plan.h"
+#include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 #include "sched/state/work.h"
 
@@ -47,8 +48,14 @@ struct mu_bits sch__cycle_bits(const struct sch_cycle *c)
 
 bool sch__cycle_is_full(const struct sch_cycle *c)
 {
-	return c->decision.bytes >= SCH_SLICE_BYTES || c->decision.rows >= SLICE_ROWS ||
-	       sch__cycle_is_abandoned(c);
+	return c->decision.bytes >= SCH_SLICE_BYTES || c->decision.rows >= SLICE_ROWS;
+}
+
+void sch__note_freed(struct sch_cycle *c, bool with_limits)
+{
+	c->freed.anything++;
+	if (with_limits)
+		c->freed.limits++;
 }
 
 bool sch__cycle_exhausted(const struct sch_cycle *c)
@@ -91,16 +98,45 @@ bool sch__queue_is_open(const struct sch_queue *q)
 	return q->part->state == SCH_PART_UP || q->part->state == SCH_PART_DRAIN;
 }
 
-void sch__queue_advance(struct sch_queue *q)
+bool sch__queue_gives_turns(const struct sch_cycle *c, const struct sch_queue *q)
 {
-	q->head = mu_map_walk_next_u64(&q->rest, &q->head_key);
-	sch__prefetch_shape(mu_map_walk_peek(&q->rest));
+	return sch__queue_is_open(q) && (c->st->config.backfill || !q->blocked);
 }
 
-void sch__queue_seek(struct sch_queue *q, uint64_t key)
+static void stop_at(const struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
 {
-	mu_map_walk_from_u64(&q->rest, &q->part->queue, key);
-	sch__queue_advance(q);
+	bool is_here = job->shape->part_count == 1 ? job->queued
+						   : mu_map_get_u64(&q->part->class_of_job, job->id) != NULL;
+
+	if (is_here)
+		sch__walk_stop_at(&q->walk, job, sch__queue_key_in(c->st, job, q->part));
+}
+
+void sch__queue_seek(struct sch_cycle *c, struct sch_queue *q, uint64_t key)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	q->walk.from_key = key;
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (const struct sch_job *job; q->part->queue.count && (job = mu_map_walk_next_u64(&walk, &id));)
+		if (job->shape->part_count > 1 || job->shape->first == q->part)
+			stop_at(c, q, job);
+	sch__walk_open(&q->walk, q->part, key, c->arena);
+}
+
+void sch__single_out(struct sch_cycle *c, const struct sch_job *job)
+{
+	sch__notes(c, job->id)->is_touched = true;
+	for (uint32_t i = 0; !job->plan_start_usec && i < job->shape->part_count; i++) {
+		const struct sch_part *part = sch__part(c->st, job->shape->part[i]->text);
+		struct sch_queue *q = part ? sch__queue_of(c, part) : NULL;
+
+		if (!q || q->walk.head == job)
+			continue;
+		stop_at(c, q, job);
+		c->has_new_stops = true;
+	}
 }
 
 bool sch__tries_first(const struct sch_cycle *c, const struct sch_job *job, const struct sch_queue *a,
@@ -179,6 +215,7 @@ void sch__take_task(struct sch_cycle *c, const struct sch_job *job, Mu__Start *s
 	struct sch_job_notes *notes = sch__notes(c, job->id);
 
 	notes->started++;
+	notes->is_touched = true;
 	if (!job->array)
 		return;
 	sch__notes(c, job->array->id)->array_started++;
@@ -276,6 +313,13 @@ bool sch__cycle_withholds(const struct sch_cycle *c, const struct sch_job *job)
 }
 
 /* ---- the timeline ---- */
+
+const struct sch_timeline_cache *sch__cycle_cache(struct sch_cycle *c)
+{
+	if (!c->cache)
+		c->cache = sch__timeline_update(c->st);
+	return c->cache;
+}
 
 struct sch_line *sch__cycle_line(struct sch_cycle *c)
 {

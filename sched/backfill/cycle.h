@@ -3,7 +3,7 @@
 #ifndef SCHED_BACKFILL_CYCLE_H
 #define SCHED_BACKFILL_CYCLE_H
 
-#include "proto/base/map_walk.h"
+#include "sched/backfill/class_walk.h"
 #include "sched/backfill/request.h"
 #include "sched/backfill/rights.h"
 #include "sched/backfill/table.h"
@@ -27,13 +27,9 @@ struct sch_pool {
 struct sch_queue {
 	struct sch_part *part;
 	uint32_t tier;
-	struct sch_job *head; /* the next job; NULL: none is left */
-	uint64_t head_key;
-	struct mu_map_walk rest; /* the jobs behind it */
-	uint64_t seen_key;	 /* of the last job that the cycle has passed */
-	uint32_t passed;	 /* jobs, as far as they matter */
-	uint32_t waiting;	 /* of those, how many wait for nodes */
-	bool blocked;		 /* one of those waits for the partition's nodes */
+	struct sch_class_walk walk;
+	uint64_t seen_key; /* of the last job that the cycle has passed */
+	bool blocked;	   /* such a job waits for the partition's nodes */
 	const struct sch_job *blocker;
 	struct sch_pool *pool;
 	uint32_t plans, plans_ahead;
@@ -41,8 +37,8 @@ struct sch_queue {
 	bool has_plan_for_nodes;	 /* a planned job ahead waits for nodes alone */
 	bool all_contested;		 /* planned jobs ahead could use each of its nodes */
 	uint64_t unexamined_key;	 /* from here on, the limit guard has not walked its jobs */
-	struct sch_totals *totals;	 /* see shortcut_totals.h */
-	uint32_t new_jobs;		 /* in a settled cycle; see shortcut_settled.h */
+	struct sch_totals *totals;	 /* see free_nodes.h */
+	uint32_t new_jobs;		 /* in a settled cycle; see sleep.h */
 };
 
 /* A planned job that the cycle has passed. */
@@ -70,16 +66,15 @@ struct sch_job_notes {
 	uint32_t retries_started; /* of those, further tries of a launch */
 	uint32_t reason;	  /* the pending reason, if this slice has changed it */
 	bool is_replanned;
-	bool is_taken; /* it is stopped, preempted or resumed, and so no candidate for preemption */
+	bool is_touched; /* it has started a task or changed its plans, and so differs from its class */
+	bool is_taken;	 /* it is stopped, preempted or resumed, and so no candidate for preemption */
 	struct sch_charge *charges;
 	struct sch_kept_cpus *kept_cpus; /* of a suspended job; see resume.h */
 };
 
-/* How far the jobs within quotas have been served; see quota_first.h. */
-struct sch_quota_cursor {
-	enum sch_standing_kind kind; /* SCH_BEYOND_QUOTA: the round is over */
-	struct sch_rank next;	     /* the tier and key of the next job */
-	int64_t begun_usec;	     /* of the round */
+/* Counts how often the slice has given something back. */
+struct sch_freed {
+	uint64_t anything, limits;
 };
 
 /* The jobs that are suspended by preemption; see resume.h. */
@@ -95,9 +90,9 @@ struct sch_cycle {
 	const struct sch_state *st;
 	struct mu_arena *arena;
 	int64_t now_usec;
+	int64_t min_age_usec; /* bf_min_age_reserve */
 	uint64_t steps, budget;
-	uint64_t max_steps; /* see sch__cycle_is_abandoned */
-	uint64_t setup;	    /* steps that every slice repeats; they do not count against the budget */
+	uint64_t setup; /* steps that every slice repeats; they do not count against the budget */
 
 	struct sch_decision decision;
 	struct sch_table jobs;		 /* struct sch_job_notes by ID */
@@ -107,7 +102,6 @@ struct sch_cycle {
 	uint32_t queue_count;
 	struct sch_rank at; /* the tier and key of the job that is being visited, */
 	uint32_t at_queue;  /* and its queue */
-	struct sch_quota_cursor quota_cursor;
 	struct sch_suspended suspended;
 	struct sch_list planned_ahead; /* struct sch_planned_job */
 	struct mu_bits awaited;	       /* nodes that a job ahead waits for */
@@ -115,13 +109,15 @@ struct sch_cycle {
 	/* A firm plan has given up its place, which a job ahead may take in the next cycle. Until then the plans
 	 * behind that job may yet move, so nothing more starts. */
 	bool awaits_plans_ahead;
+	bool ends_early;       /* it visits no further job, and its decision causes another cycle */
 	bool has_victims_left; /* of the job that is being visited; see preemption.h */
 
 	/* The picture of the cluster, with what this slice has decided. Trials change it through the journal. */
 	struct sch_journal journal;
-	struct sch_overlay overlay;	   /* the nodes now */
-	struct mu_bits available;	   /* those with something free that any job may take */
-	struct mu_bits held_for_suspended; /* no later job preempts there, either */
+	struct sch_overlay overlay;		/* the nodes now */
+	struct mu_bits available;		/* those with something free that any job may take */
+	struct mu_bits held_for_suspended;	/* no later job preempts there, either */
+	const struct sch_timeline_cache *cache; /* see sch__cycle_cache */
 	struct sch_line *line; /* NULL until it is needed; until then, the rows have the current plans */
 	bool has_claims;
 	bool has_idle_victims;	   /* see idle_gpus.h */
@@ -129,7 +125,10 @@ struct sch_cycle {
 	struct sch_ledger *ledger; /* the quotas; NULL: there are none */
 	struct sch_list charges;   /* to those two; see charges.h */
 	struct sch_list *leaving;  /* see leaving.h */
-	struct mu_bits home_nodes; /* see sch__choose_on_homes */
+	struct mu_bits vacated;	   /* see victim_nodes.c */
+	bool knows_vacated;
+	struct sch_preemptable *preemptable; /* by rank; all zeros between two searches for victims */
+	struct mu_bits home_nodes;	     /* see sch__choose_on_homes */
 	bool has_promoted, has_served_quotas;
 	bool has_awaited_homes;	   /* a run was not promoted, because a waiter might start at once */
 	uint64_t promoted_version; /* the charge_version of the last promotions */
@@ -139,8 +138,13 @@ struct sch_cycle {
 	struct sch_limit_guard *guard;
 	struct sch_observer *observer; /* see observer.h; may be NULL */
 
-	/* For the shortcuts: */
-	bool settled;		 /* see shortcut_settled.h */
+	/* See sleep.h: */
+	bool settled, was_settled, has_new_stops;
+	size_t new_jobs_left;	     /* to be visited, once for each of their queues */
+	struct sch_list new_classes; /* the first job of each */
+	struct sch_freed freed, woken;
+
+	/* For the keys of memo.h: */
 	uint64_t load_version;	 /* changes with each start or charge, and each plan that is passed */
 	uint64_t charge_version; /* the same without those plans */
 	struct sch_memo *memo;
@@ -164,11 +168,8 @@ void sch__decision_add(struct sch_cycle *c, struct sch_list *list, void *item, s
 /* An empty set in the arena that has room for all nodes. */
 struct mu_bits sch__cycle_bits(const struct sch_cycle *c);
 bool sch__cycle_is_full(const struct sch_cycle *c);
-/* True when sch_try_decide will discard the slice. Long work may then stop with any result. */
-static inline bool sch__cycle_is_abandoned(const struct sch_cycle *c)
-{
-	return c->steps > c->max_steps;
-}
+/* The slice has given back nodes or licenses, or WITH_LIMITS also what counts under limits and quotas. */
+void sch__note_freed(struct sch_cycle *c, bool with_limits);
 /* True when the slice is full or has used up its steps. */
 bool sch__cycle_exhausted(const struct sch_cycle *c);
 /* Takes from NODES those that this slice gives up for their silence. */
@@ -178,9 +179,12 @@ void sch__without_lost_nodes(const struct sch_cycle *c, struct mu_bits *nodes);
 
 struct sch_queue *sch__queue_of(const struct sch_cycle *c, const struct sch_part *part);
 bool sch__queue_is_open(const struct sch_queue *q);
-/* Makes the first job with at least that key the head. */
-void sch__queue_seek(struct sch_queue *q, uint64_t key);
-void sch__queue_advance(struct sch_queue *q);
+/* False if it is closed, or if without backfill a job that waits for nodes has stopped it. Its jobs then only get their reasons. */
+bool sch__queue_gives_turns(const struct sch_cycle *c, const struct sch_queue *q);
+/* Opens the walk of Q at the first job with at least that key. */
+void sch__queue_seek(struct sch_cycle *c, struct sch_queue *q, uint64_t key);
+/* JOB no longer is as the others of its class. The walks stop at it even if those sleep. */
+void sch__single_out(struct sch_cycle *c, const struct sch_job *job);
 /* Whether JOB, which has the same rank in both, tries A before B. */
 bool sch__tries_first(const struct sch_cycle *c, const struct sch_job *job, const struct sch_queue *a,
 		      const struct sch_queue *b);
@@ -188,15 +192,6 @@ bool sch__tries_first(const struct sch_cycle *c, const struct sch_job *job, cons
 bool sch__cycle_has_passed(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job);
 
 /* ---- jobs ---- */
-
-/* In a varied queue, reading each job's shape from memory takes longer than judging it. JOB may be NULL. */
-static inline void sch__prefetch_shape(const struct sch_job *job)
-{
-	enum { CACHE_LINE = 64 };
-
-	for (size_t at = 0; job && at < sizeof(*job->shape); at += CACHE_LINE)
-		__builtin_prefetch((const char *)job->shape + at);
-}
 
 struct sch_job_notes *sch__notes(struct sch_cycle *c, uint32_t id);
 /* The same for reading: all zeros if there are none. */
@@ -221,6 +216,7 @@ void sch__take_task(struct sch_cycle *c, const struct sch_job *job, Mu__Start *s
 
 /* ---- the timeline ---- */
 
+const struct sch_timeline_cache *sch__cycle_cache(struct sch_cycle *c);
 struct sch_line *sch__cycle_line(struct sch_cycle *c);
 
 /* As on the timeline, what is overdue happens right after now. */

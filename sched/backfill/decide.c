@@ -5,12 +5,11 @@
  *
  * To find a start time, the cycle merges the free intervals of the nodes in order of time, and selects nodes only where enough
  * intervals overlap. It skips each node whose summary shows no gap before the job's present plan. A cycle therefore costs one
- * comparison for each pair of a planned job and a node, and a constant for each other pending job. If only submissions have
- * arrived since the last cycle, the next one visits only the new jobs, until one of them takes something from another job.
+ * comparison for each pair of a planned job and a group of nodes. The other pending jobs cost one trial for each class (sleep.h),
+ * and the running ones nothing but a pass over a compact list of what they hold (victim_nodes.h).
  *
  * Before a job that counts under a limit starts, the slice walks the jobs ahead of it to find the protected ones. It does so once,
- * and examines one job of each association, QOS and request. While a job waits for a full limit or quota, the cycle passes the
- * jobs of its kind behind it with one comparison each. */
+ * and examines one job of each association, QOS and request. */
 #include "sched/apply/evolve_resv.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/expiry.h"
@@ -25,40 +24,17 @@
 #include "sched/backfill/resume.h"
 #include "sched/backfill/services.h"
 #include "sched/backfill/setup.h"
-#include "sched/backfill/shortcut_failures.h"
-#include "sched/backfill/shortcut_settled.h"
-#include "sched/backfill/shortcut_totals.h"
-#include "sched/backfill/unvisited.h"
+#include "sched/backfill/sleep.h"
 #include "sched/backfill/visit.h"
 #include "sched/backfill/waiting.h"
 #include "sched/state/demand.h"
 #include "sched/state/precedence.h"
 #include "sched/state/work.h"
 
-/* The cursor of a cycle that is past the last job: only the jobs that it does not visit are left. */
+/* The cursor of a cycle that has no job left in its queues, but is not over. */
 #define CURSOR_AT_END UINT32_MAX
 
 /* ---- the walk ---- */
-
-/* Without backfill, a job that waits for nodes stops its queue. */
-static bool has_ended(struct sch_cycle *c, struct sch_queue *q)
-{
-	if (!c->st->config.backfill)
-		return q->blocked;
-	return !c->settled && sch__totals_rule_out_rest(c, q);
-}
-
-static void advance(struct sch_cycle *c, struct sch_queue *q)
-{
-	if (!q->head) /* The visit has ended this queue. */
-		return;
-	if (c->settled && sch__queue_is_deep(c, q))
-		sch__skip_unchanged(c, q);
-	else if (has_ended(c, q))
-		q->head = NULL;
-	else
-		sch__queue_advance(q);
-}
 
 /* Each queue begins at its first job, or where the last slice stopped. */
 static void open_queues(struct sch_cycle *c)
@@ -73,12 +49,12 @@ static void open_queues(struct sch_cycle *c)
 	for (uint32_t i = 0; i < c->queue_count; i++) {
 		struct sch_queue *q = &c->queue[i];
 
-		if (!sch__queue_is_open(q) || q->tier > c->at.tier || has_ended(c, q))
+		if (q->tier > c->at.tier)
 			continue;
-		sch__queue_seek(q, q->tier < c->at.tier ? 0 : c->at.key);
-		if (q->head && q->tier == c->at.tier && q->head_key == c->at.key &&
-		    sch__cycle_has_passed(c, q, q->head))
-			sch__queue_advance(q);
+		sch__queue_seek(c, q, q->tier < c->at.tier ? 0 : c->at.key);
+		if (q->walk.head && q->tier == c->at.tier && q->walk.head_key == c->at.key &&
+		    sch__cycle_has_passed(c, q, q->walk.head))
+			sch__walk_advance(&q->walk);
 	}
 }
 
@@ -86,7 +62,9 @@ static bool goes_before(const struct sch_cycle *c, const struct sch_queue *a, co
 {
 	if (a->tier != b->tier)
 		return a->tier > b->tier;
-	return a->head_key == b->head_key ? sch__tries_first(c, a->head, a, b) : a->head_key < b->head_key;
+	if (a->walk.head_key != b->walk.head_key)
+		return a->walk.head_key < b->walk.head_key;
+	return sch__tries_first(c, a->walk.head, a, b);
 }
 
 static struct sch_queue *next_queue(const struct sch_cycle *c)
@@ -94,7 +72,7 @@ static struct sch_queue *next_queue(const struct sch_cycle *c)
 	struct sch_queue *best = NULL;
 
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
-		if (q->head && (!best || goes_before(c, q, best)))
+		if (q->walk.head && (!best || goes_before(c, q, best)))
 			best = q;
 	return best;
 }
@@ -104,15 +82,15 @@ static void hand_over(const struct sch_cycle *c, Mu__Decided *d)
 {
 	const struct sch_queue *next = next_queue(c);
 
-	SCH_SET(d, cursor_out, next ? next->head->id : CURSOR_AT_END);
+	SCH_SET(d, cursor_out, next ? next->walk.head->id : CURSOR_AT_END);
 	if (next) {
 		SCH_SET(d, cursor_part, (uint32_t)(next - c->queue));
 		SCH_SET(d, cursor_tier, next->tier);
-		SCH_SET(d, cursor_rank, sch__preempt_rank(c->st, next->head));
-		SCH_SET(d, cursor_priority, sch__priority_in(c->st, next->head, next->part));
+		SCH_SET(d, cursor_rank, sch__preempt_rank(c->st, next->walk.head));
+		SCH_SET(d, cursor_priority, sch__priority_in(c->st, next->walk.head, next->part));
 	}
 	d->blocked = mu_arena_alloc(c->arena, sizeof(d->blocked[0]) * 2 * c->queue_count);
-	d->seen = mu_arena_alloc(c->arena, (c->queue_count + SCH_QUOTA_CURSOR_WORDS) * sizeof(d->seen[0]));
+	d->seen = mu_arena_alloc(c->arena, (c->queue_count + 1) * sizeof(d->seen[0]));
 	for (uint32_t i = 0; i < c->queue_count; i++) {
 		d->seen[d->n_seen++] = c->queue[i].seen_key;
 		if (!c->queue[i].blocked)
@@ -120,54 +98,52 @@ static void hand_over(const struct sch_cycle *c, Mu__Decided *d)
 		d->blocked[d->n_blocked++] = i;
 		d->blocked[d->n_blocked++] = c->queue[i].blocker ? c->queue[i].blocker->id : 0;
 	}
-	if (c->ledger)
-		sch__write_quota_cursor(c, d);
+	/* Every feature version hands this list on. */
+	if (c->ledger && c->has_served_quotas)
+		d->seen[d->n_seen++] = d->basis;
 	d->taken = mu_arena_alloc(c->arena, mu_bits_count(&c->named) * sizeof(void *));
 	for (uint32_t r = mu_bits_next(&c->named, 0); r != UINT32_MAX; r = mu_bits_next(&c->named, r + 1))
 		d->taken[d->n_taken++] = c->st->by_rank[r]->row->name;
 }
 
-/* False if the slice has ended within the job. */
-static bool pass_head(struct sch_cycle *c, struct sch_queue *q, struct sch_new_jobs *new_jobs)
-{
-	const struct sch_job *job = q->head;
-
-	if (sch__is_unchanged(c, new_jobs, q, job) || sch__totals_rule_out(c, q, job)) {
-		if (q->plans > q->plans_ahead || !sch__queue_is_deep(c, q))
-			sch__recall_job(c, q, job);
-	} else if (!sch__sleeps(c, q, job)) {
-		return sch__visit(c, q, job);
-	}
-	c->steps++;
-	return true;
-}
-
 /* Goes through the queues of all partitions together, by tier and then as precedence.c says. Suspended jobs resume, or keep
  * their CPUs, at their places in that order. False if the slice has ended first. */
-static bool walk_queues(struct sch_cycle *c, struct sch_new_jobs *new_jobs)
+static bool walk_queues(struct sch_cycle *c)
 {
 	static const struct sch_rank behind_all = {.key = UINT64_MAX};
 
 	sch__list_suspended(c);
+	sch__wake_classes(c);
 	c->setup = c->steps; /* The next slice does all that again. */
-	for (struct sch_queue *q; (q = next_queue(c));) {
-		if (c->settled && !new_jobs->left && !new_jobs->retries) {
-			q->head = NULL;
-			continue;
-		}
+	for (struct sch_queue *q; !c->ends_early && !sch__all_sleep(c) && (q = next_queue(c));
+	     sch__wake_classes(c)) {
 		if (sch__cycle_exhausted(c))
 			return false;
-		c->at = (struct sch_rank){.key = q->head_key, .tier = q->tier};
+		c->at = (struct sch_rank){.key = q->walk.head_key, .tier = q->tier};
 		c->at_queue = (uint32_t)(q - c->queue);
 		sch__resume_ahead_of(c, &c->at);
-		q->seen_key = q->head_key;
-		if (!pass_head(c, q, new_jobs))
+		if (sch__queue_gives_turns(c, q))
+			q->seen_key = q->walk.head_key;
+		if (sch__pass_sleeping(c, q))
+			continue;
+		if (!sch__visit(c, q, q->walk.head))
 			return false;
-		q->passed++;
-		advance(c, q);
+		sch__pass_visited(c, q);
 	}
 	sch__resume_ahead_of(c, &behind_all);
 	return true;
+}
+
+/* False if the last slice has served the jobs within quotas, or the last cycle, and nothing has changed for them since. */
+static bool has_news_for_quotas(struct sch_cycle *c)
+{
+	const Mu__ClusterRow *cluster = c->st->cluster;
+
+	if (c->settled)
+		return sch__new_jobs_may_go_first(c);
+	bool were_served = cluster->cursor && cluster->n_seen == c->queue_count + 1;
+
+	return !were_served || cluster->entries != cluster->seen[c->queue_count] + 1 || c->decision.bytes;
 }
 
 /* False if the cycle needs another slice. */
@@ -183,8 +159,7 @@ static bool schedule(struct sch_cycle *c)
 		return true;
 
 	/* 2. Take stock: what is new, which jobs have plans, and what is promised. */
-	struct sch_new_jobs new_jobs = sch__find_new_jobs(c);
-
+	sch__find_new_jobs(c);
 	sch__plan_bounds_open(c);
 	sch__charge_resuming_jobs(c);
 	sch__drop_closed_plans(c);
@@ -201,17 +176,12 @@ static bool schedule(struct sch_cycle *c)
 	 * Those that are about to become eligible keep their places. */
 	sch__promote_borrowers(c);
 	open_queues(c);
-	if (c->ledger && !sch__serve_within_quotas(c, !c->settled || new_jobs.may_change_quotas) &&
-	    !sch__is_idle_trial(c))
+	if (c->ledger && !sch__serve_within_quotas(c, has_news_for_quotas(c)) && !sch__is_idle_trial(c))
 		return false;
 	c->has_served_quotas = true;
 
-	/* 5. Visit all jobs in the order of the queue: start each, preempt for it, or plan it. */
-	if (!walk_queues(c, &new_jobs))
-		return false;
-
-	/* 6. Give a pending reason to the jobs that the walk has not reached. */
-	return sch__explain_unvisited(c);
+	/* 5. Go through the queues. Start each job that is awake, preempt for it, or give it a reason and a plan. */
+	return walk_queues(c);
 }
 
 /* ---- the event ---- */
@@ -256,22 +226,18 @@ static void write_lists(struct sch_cycle *c, Mu__Decided *d)
 	sch__write_plans(c, d);
 }
 
-/* See idle_trial.h. The trial has one slice, and so sees the head of a very long queue only.
- * False if it has taken more than MAX_STEPS. */
-static bool try_idle_victims(const struct sch_state *st, uint64_t max_steps, struct mu_arena *arena,
-			     Mu__Decided *d)
+/* See idle_trial.h. The trial has one slice, and so sees the head of a very long queue only. */
+static void try_idle_victims(const struct sch_state *st, struct mu_arena *arena, Mu__Decided *d)
 {
 	struct sch_cycle trial;
 
 	if (!sch__needs_idle_trial(st))
-		return true;
+		return;
 	sch__cycle_open(&trial, st, d->budget, arena);
-	trial.max_steps = max_steps;
 	trial.has_idle_victims = true;
 	(void)schedule(&trial);
 	sch__report_idle_victims(&trial, d);
 	sch__cycle_close(&trial);
-	return !sch__cycle_is_abandoned(&trial);
 }
 
 static bool says_something(const Mu__Decided *d)
@@ -280,14 +246,13 @@ static bool says_something(const Mu__Decided *d)
 	       d->n_resume || d->n_idle_gpus || d->n_homes || d->n_service || d->cursor_in || d->cursor_out;
 }
 
-void sch_set_shortcuts(const struct sch_state *st, enum sch_shortcuts shortcuts)
+void sch_wake_everything(const struct sch_state *st, bool wakes)
 {
-	st->scratch->shortcuts = shortcuts;
+	st->scratch->wakes_everything = wakes;
 }
 
-/* NULL if it takes more than MAX_STEPS. */
-static Mu__Decided *decide(const struct sch_state *st, uint32_t budget_steps, uint64_t max_steps,
-			   struct sch_observer *observer, struct mu_arena *arena)
+Mu__Decided *sch__decide_observed(const struct sch_state *st, uint32_t budget_steps,
+				  struct sch_observer *observer, struct mu_arena *arena)
 {
 	Mu__Decided *decision = new_decision(st, budget_steps, arena);
 	struct sch_cycle c;
@@ -295,7 +260,6 @@ static Mu__Decided *decide(const struct sch_state *st, uint32_t budget_steps, ui
 	sch__demand_cache_open(st, arena);
 	sch__cycle_open(&c, st, budget_steps, arena);
 	c.observer = observer;
-	c.max_steps = max_steps;
 	if (!schedule(&c))
 		hand_over(&c, decision);
 	sch__decide_homes(&c);
@@ -303,50 +267,26 @@ static Mu__Decided *decide(const struct sch_state *st, uint32_t budget_steps, ui
 	if (observer && observer->finished)
 		observer->finished(&c);
 	sch__cycle_close(&c);
-	bool is_complete =
-	    !sch__cycle_is_abandoned(&c) && try_idle_victims(st, max_steps - c.steps, arena, decision);
-
+	try_idle_victims(st, arena, decision);
 	sch__demand_cache_close(st);
-	return is_complete ? decision : NULL;
-}
-
-Mu__Decided *sch__decide_observed(const struct sch_state *st, uint32_t budget_steps,
-				  struct sch_observer *observer, struct mu_arena *arena)
-{
-	return decide(st, budget_steps, UINT64_MAX, observer, arena);
-}
-
-void sch_note_no_decision(const struct sch_state *st, uint64_t basis)
-{
-	st->scratch->quiet_pos = basis;
-}
-
-bool sch_try_decide(const struct sch_state *st, uint32_t budget_steps, uint64_t max_steps,
-		    struct mu_arena *arena, Mu__Event **ret_event)
-{
-	*ret_event = NULL;
-	if (!sch_founded(st))
-		return true;
-	Mu__Decided *decision = decide(st, budget_steps, max_steps, NULL, arena);
-
-	if (!decision) {
-		sch__timeline_update(st); /* The caller's copy of the state should not have to. */
-		return false;
-	}
-	if (!says_something(decision)) {
-		sch_note_no_decision(st, decision->basis);
-		return true;
-	}
-	*ret_event = mu_arena_reserve(arena, sizeof(**ret_event));
-	mu__event__init(*ret_event);
-	(*ret_event)->kind_case = MU__EVENT__KIND_DECIDED;
-	(*ret_event)->decided = decision;
-	return true;
+	return decision;
 }
 
 int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_arena *arena,
 	       Mu__Event **ret_event)
 {
-	(void)sch_try_decide(st, budget_steps, UINT64_MAX, arena, ret_event);
+	*ret_event = NULL;
+	if (!sch_founded(st))
+		return 0;
+	Mu__Decided *decision = sch__decide_observed(st, budget_steps, NULL, arena);
+
+	if (!says_something(decision)) {
+		st->scratch->quiet_pos = decision->basis;
+		return 0;
+	}
+	*ret_event = mu_arena_reserve(arena, sizeof(**ret_event));
+	mu__event__init(*ret_event);
+	(*ret_event)->kind_case = MU__EVENT__KIND_DECIDED;
+	(*ret_event)->decided = decision;
 	return 0;
 }

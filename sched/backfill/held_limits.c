@@ -2,6 +2,7 @@
 #include "sched/backfill/held_limits.h"
 
 #include "sched/backfill/charges.h"
+#include "sched/backfill/idle_gpus.h"
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/limit_line.h"
 #include "sched/backfill/memo.h"
@@ -9,6 +10,7 @@
 #include "sched/policy/limit.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/launch_retry.h"
 
 static void credit_candidates(struct sch_cycle *c, const struct sch_victim_list *list,
 			      struct sch_extra *extra)
@@ -30,19 +32,34 @@ static void credit_candidates(struct sch_cycle *c, const struct sch_victim_list 
 static const struct sch_extra *without_borrowers(struct sch_cycle *c, const struct sch_job *job,
 						 const struct sch_part *part)
 {
-	const struct sch_victim_list *list = sch__victim_list(c, job, part, SCH_BORROWING_JOBS);
-	struct sch_extra *extra = SCH_MEMO(c, struct sch_extra, SCH_ASK_CREDITS, (uintptr_t)list);
+	struct sch_extra *extra = SCH_MEMO(c, struct sch_extra, SCH_ASK_CREDITS, SCH_BORROWING_JOBS,
+					   sch__idle_victims_key(c, job), sch__awaits_launch_retry(job));
 	struct mu_map_walk walk;
 	uint64_t id = 0;
 
 	if (extra->arena)
 		return extra;
-	credit_candidates(c, list, extra);
+	credit_candidates(c, sch__victim_list(c, job, part, SCH_BORROWING_JOBS, NULL), extra);
 	mu_map_walk_from_u64(&walk, &c->ledger->tree->leaving, 0);
 	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));)
 		if (holding->job->run->reclaim.account)
 			sch__credit_limits(c, holding->job, 1, extra);
 	return extra;
+}
+
+/* Whether JOB exceeds a limit under which only its own account's jobs count. It reclaims no limits from those. */
+static bool exceeds_own_limit(const struct sch_cycle *c, const struct sch_job *job,
+			      const struct sch_part *part, const struct sch_demand *demand)
+{
+	const struct sch_quota_holder *leaf = sch__ledger_leaf(c->ledger, job);
+	struct sch_blame blame;
+
+	if (c->has_idle_victims || !sch__limit_blame(c->st, job, part, demand, &blame, 1) ||
+	    blame.kind != 'A')
+		return false;
+	bool is_whole_account = leaf->guarantees && leaf != leaf->parent->rest;
+
+	return blame.id == job->assoc || (is_whole_account && blame.id == leaf->assoc->row->id);
 }
 
 bool sch__may_reclaim_obstacle(struct sch_cycle *c, const struct sch_rights *rights,
@@ -55,6 +72,8 @@ bool sch__may_reclaim_obstacle(struct sch_cycle *c, const struct sch_rights *rig
 	if (sch__is_quota_reason(obstacle))
 		return rights->victims == SCH_BORROWING_AND_LOWER_JOBS;
 	sch__demand_waiting(c->st, job, part, &demand);
+	if (exceeds_own_limit(c, job, part, &demand))
+		return false;
 	return sch__limit_start(c->st, job, part, &demand, job->time_limit_sec, &c->extra) == obstacle &&
 	       !sch__limit_start(c->st, job, part, &demand, job->time_limit_sec,
 				 without_borrowers(c, job, part));
@@ -63,21 +82,17 @@ bool sch__may_reclaim_obstacle(struct sch_cycle *c, const struct sch_rights *rig
 bool sch__idle_jobs_may_hold(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
 			     uint32_t obstacle)
 {
-	const struct sch_victim_list *list = sch__victim_list(c, job, part, SCH_IDLE_JOBS);
-	struct sch_extra *extra = SCH_MEMO(c, struct sch_extra, SCH_ASK_CREDITS, (uintptr_t)list);
+	struct sch_extra *extra =
+	    SCH_MEMO(c, struct sch_extra, SCH_ASK_CREDITS, SCH_IDLE_JOBS, sch__idle_victims_key(c, job));
 	struct sch_demand demand;
 
-	if (!list || obstacle == REASON_Cleaning || obstacle == REASON_JobArrayTaskLimit)
+	if (sch__awaits_launch_retry(job) || obstacle == REASON_Cleaning ||
+	    obstacle == REASON_JobArrayTaskLimit)
 		return false;
 	if (!extra->arena)
-		credit_candidates(c, list, extra);
+		credit_candidates(c, sch__victim_list(c, job, part, SCH_IDLE_JOBS, NULL), extra);
 	sch__demand_waiting(c->st, job, part, &demand);
 	return !sch__limit_start(c->st, job, part, &demand, job->time_limit_sec, extra);
-}
-
-bool sch__needs_more_than_nodes(const struct sch_rights *rights, const struct sch_job *job)
-{
-	return sch__rare(job)->licenses || rights->victims == SCH_BORROWING_AND_LOWER_JOBS;
 }
 
 bool sch__awaits_reclaimed_limit(struct sch_cycle *c, const struct sch_job *job)

@@ -11,8 +11,6 @@ bool sch__may_reclaim_obstacle(struct sch_cycle *c, const struct sch_rights *rig
 /* The same for preempting the jobs whose GPUs are idle. OBSTACLE may be 0. */
 bool sch__idle_jobs_may_hold(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
 			     uint32_t obstacle);
-/* Whether JOB may need the licenses or quotas that its victims hold, although it has no obstacle. */
-bool sch__needs_more_than_nodes(const struct sch_rights *rights, const struct sch_job *job);
 /* Whether JOB has a claim, and its victims may still hold a limit that it needs. */
 bool sch__awaits_reclaimed_limit(struct sch_cycle *c, const struct sch_job *job);
 

@@ -497,7 +497,6 @@ static void wait_for_nodes(struct het *h, bool has_new_claim)
 	}
 	for (const struct component *m = h->v; m < h->v + h->count; m++)
 		sch__wait_for_nodes(c, h->leader, m->request, m->resv);
-	h->q->waiting++;
 }
 
 bool sch__het_visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,

@@ -89,11 +89,6 @@ struct block {
 	uint32_t counted; /* 1 + the index of the last of those */
 };
 
-static int64_t whole_nodes(int64_t share)
-{
-	return (share + SCH_WHOLE_NODE - 1) / SCH_WHOLE_NODE;
-}
-
 /* Enters in BLOCK, which goes by the leaves of TOPOLOGY, where HOLDER and the other leaves of the quotas have homes. */
 static void find_owners(const struct sch_homes *homes, const struct sch_quota_holder *holder,
 			const struct sch_topology *topology, struct block *block)
@@ -113,7 +108,7 @@ static void find_owners(const struct sch_homes *homes, const struct sch_quota_ho
 		struct sch_home_budget budget = sch__home_budget(homes, other);
 		int64_t filled =
 		    mu_bits_count(nodes) +
-		    whole_nodes(sch__nodes_in_budget(homes, &budget, ledger->st->by_rank[first]));
+		    sch__whole_nodes(sch__nodes_in_budget(homes, &budget, ledger->st->by_rank[first]));
 
 		for (uint32_t r = first; r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
 			struct block *own = &block[topology->leaf[r]];
@@ -143,7 +138,7 @@ static void keep_to_blocks(const struct sch_homes *homes, const struct sch_home_
 	for (uint32_t r = 0; (r = mu_bits_next(spare, r)) != UINT32_MAX; r++)
 		if (block[topology->leaf[r]].is_own)
 			mu_bits_set(&own, r);
-	int64_t missing = whole_nodes(sch__nodes_in_budget(homes, budget, first)) - mu_bits_count(&own);
+	int64_t missing = sch__whole_nodes(sch__nodes_in_budget(homes, budget, first)) - mu_bits_count(&own);
 
 	for (uint32_t r = 0; missing > 0 && (r = mu_bits_next(spare, r)) != UINT32_MAX; r++) {
 		const struct block *its = &block[topology->leaf[r]];

@@ -57,6 +57,26 @@ void sch__possible_homes(struct sch_cycle *c, const struct sch_home_search *sear
 	find_possible_homes(c, search, ret);
 }
 
+uint32_t sch__homes_among(const struct sch_cycle *c, const struct sch_quota_holder *holder,
+			  const struct mu_bits *nodes)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits spare = {0};
+	const struct sch_homes *homes = c->ledger->homes;
+	struct sch_home_budget budget = sch__home_budget(homes, holder);
+	int64_t affordable = 0;
+
+	mu_bits_copy(&spare, nodes);
+	mu_bits_and(&spare, &homes->with_quota);
+	mu_bits_andnot(&spare, &homes->of[holder->index].nodes);
+	for (const struct sch_node_size *size = homes->sizes; size; size = size->next)
+		if (mu_bits_intersects(&size->class->nodes, &spare))
+			affordable +=
+			    sch__whole_nodes(sch__nodes_in_budget(homes, &budget, size->class->sample));
+	uint32_t spare_count = mu_bits_count(&spare);
+
+	return mu_bits_count(nodes) - spare_count + (uint32_t)MU_MIN(affordable, (int64_t)spare_count);
+}
+
 /* ---- the choice of nodes ---- */
 
 struct choice {

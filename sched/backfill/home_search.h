@@ -21,6 +21,9 @@ struct sch_home_search {
 
 /* Stores the nodes on which the job could be safe if they had room, and those that have nothing with a quota. */
 void sch__possible_homes(struct sch_cycle *c, const struct sch_home_search *search, struct mu_bits *ret);
+/* On how many of NODES at most a job can be safe on the homes of HOLDER. */
+uint32_t sch__homes_among(const struct sch_cycle *c, const struct sch_quota_holder *holder,
+			  const struct mu_bits *nodes);
 /* As SEARCH->choose among those of NODES. Leaves in c->home_nodes among which it has chosen. */
 uint32_t sch__choose_on_homes(struct sch_cycle *c, const struct sch_home_search *search,
 			      const struct mu_bits *nodes);

@@ -102,8 +102,8 @@ void sch__keep_places(struct sch_cycle *c, struct sch_kept_places *kept, uint64_
 {
 	uint64_t key = 0, budgeted = c->steps - c->setup;
 
-	for (const struct sch_job *job; (job = mu_map_next_u64(&kept->jobs, key, &key)) && key < before_key &&
-					!sch__cycle_is_abandoned(c);) {
+	for (const struct sch_job *job;
+	     (job = mu_map_next_u64(&kept->jobs, key, &key)) && key < before_key;) {
 		mu_map_del_u64(&kept->jobs, key);
 		keep_place(c, kept, job, key);
 	}

@@ -38,7 +38,9 @@ const struct sch_list *sch__leaving(struct sch_cycle *c)
 	if (c->leaving)
 		return c->leaving;
 	c->leaving = mu_arena_alloc(c->arena, sizeof(*c->leaving));
-	for (uint32_t rank = 0; rank < c->st->node_count; rank++) {
+	const struct mu_bits *nodes = &sch__cycle_cache(c)->with_leaving;
+
+	for (uint32_t rank = 0; (rank = mu_bits_next(nodes, rank)) != UINT32_MAX; rank++) {
 		const struct sch_node *n = c->st->by_rank[rank];
 
 		for (uint32_t i = 0; n->usable && i < n->hold_count; i++, holds++)
@@ -60,6 +62,7 @@ static void leave_if_ends_by(struct sch_cycle *c, struct sch_job *job, int64_t a
 		return;
 	sch__leaving(c);
 	add_from_state(c, job);
+	sch__victim_nodes(c->leaving->v[c->leaving->count - 1], &c->vacated);
 	sch__ledger_add_staying(c->ledger, &holding->load, -1);
 	sch__notes(c, sch__plan_group(job))->is_taken = true;
 }

@@ -30,7 +30,7 @@ void sch__limit_guard_done(struct sch_cycle *c)
 
 /* ---- jobs that wait for a limit ---- */
 
-static bool has_limit_stop(const struct sch_state *st)
+bool sch__has_limit_stop(const struct sch_state *st)
 {
 	const Mu__Config *config = sch__conf(st);
 
@@ -65,7 +65,7 @@ bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *jo
 	struct sch_headroom now[SCH_JOB_LIMITS_MAX];
 	struct sch_limit_needs needs;
 
-	if (!has_limit_stop(st))
+	if (!sch__has_limit_stop(st))
 		return false;
 	sch__limit_needs(st, job, part, NULL, &needs);
 	size_t count = sch__limit_headroom(st, job, part, extra, now, SCH_JOB_LIMITS_MAX);
@@ -167,9 +167,6 @@ static bool examine(struct sch_cycle *c, const struct sch_queue *q, const struct
 	if (!is_first_of_its_size(c, &needs))
 		return true;
 	sch__list_add(c, &c->guard->waiters, mu_arena_dup(c->arena, &needs, sizeof needs));
-	/* The cycle may have skipped it, and muster why goes by its reason. */
-	if (q->passed >= SCH_FULL_VISITS && job->reason == REASON_Priority)
-		sch__cycle_reason(c, q, job, reason, NULL);
 	return true;
 }
 
@@ -178,7 +175,7 @@ static void find_waiters(struct sch_cycle *c, struct sch_queue *q)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map known = {0}; /* never iterated */
 	uint64_t end_key = q->tier > c->at.tier ? UINT64_MAX : c->at.key, key = 0, looks = 0;
-	bool protects_at_once = has_limit_stop(c->st);
+	bool protects_at_once = sch__has_limit_stop(c->st);
 	struct mu_map_walk walk;
 
 	if (!sch__queue_is_open(q) || q->tier < c->at.tier || q->unexamined_key >= end_key)
@@ -277,7 +274,7 @@ static uint64_t stop_key(const struct sch_job *job, uint32_t reason)
 static bool is_first_to_stop(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
 			     uint32_t reason)
 {
-	return q->passed < SCH_FULL_VISITS && !mu_map_get_u64(&c->guard->stops, stop_key(job, reason)) &&
+	return !mu_map_get_u64(&c->guard->stops, stop_key(job, reason)) &&
 	       sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra);
 }
 

@@ -2,47 +2,44 @@
 #include "sched/backfill/lower_jobs.h"
 
 #include "sched/backfill/memo.h"
-#include "sched/backfill/victim_list.h"
+#include "sched/backfill/victim_nodes.h"
+#include "sched/policy/homes.h"
 
-/* Of one list of lower jobs. */
-struct sums {
-	struct sch_quota_load *by_leaf; /* of the safe jobs; it has no leaf if there are none */
-	bool has_unprotected;		/* a job that no quota covers, and that may not be reclaimed */
+/* An upper bound of the safe runs of one leaf that a job may end. */
+struct own_lower_jobs {
+	bool is_known, has_any;
+	int64_t amount[SCH_TRES_MAX];
 };
 
-/* NULL if JOB may preempt nobody in PART. */
-static const struct sums *sums_for(struct sch_cycle *c, const struct sch_job *job,
-				   const struct sch_part *part)
+static const struct own_lower_jobs *own_lower_jobs(struct sch_cycle *c, const struct sch_job *job,
+						   const struct sch_part *part)
 {
-	if (c->st->config.preempt_by == SCH_BY_NOTHING)
-		return NULL;
-	const struct sch_victim_list *list = sch__victim_list(c, job, part, SCH_LOWER_JOBS);
-	struct sums *sums = list ? SCH_MEMO(c, struct sums, SCH_ASK_LOWER_LOADS, (uintptr_t)list) : NULL;
+	const struct sch_holder_homes *homes = &c->ledger->homes->of[sch__ledger_leaf(c->ledger, job)->index];
+	struct own_lower_jobs *lower =
+	    SCH_MEMO(c, struct own_lower_jobs, SCH_ASK_LOWER_LOADS, (uintptr_t)homes, homes->version,
+		     (uintptr_t)job->qos, (uintptr_t)part);
 
-	if (!sums || sums->by_leaf)
-		return sums;
-	sums->by_leaf = mu_arena_alloc(c->arena, c->ledger->tree->holder_count * sizeof(*sums->by_leaf));
-	for (const struct sch_victim *v = list->v; v < list->v + list->count; v++) {
-		const struct sch_quota_holder *leaf = sch__ledger_leaf(c->ledger, v->job);
+	for (const struct sch_safe_runs *runs = homes->by_class; runs && !lower->is_known;
+	     runs = runs->next) {
+		if (!runs->count)
+			continue;
+		enum sch_preempt_how how = sch__class_terms(c->st, runs->qos, runs->partition, job, part).how;
 
-		if (sch__yields_beside_borrowers(c, v, NULL)) {
-			sums->has_unprotected = true;
-		} else if (sch__yields_beside_borrowers(c, v, leaf)) {
-			sch__load_merge(c->ledger, &sums->by_leaf[leaf->index], v->load);
-			sums->by_leaf[leaf->index].leaf = c->ledger->tree->holder[leaf->index];
-		}
+		if (how == SCH_PREEMPT_OFF || how == SCH_PREEMPT_SUSPEND)
+			continue;
+		lower->has_any = true;
+		for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++)
+			lower->amount[t] += runs->amount[t];
 	}
-	return sums;
+	lower->is_known = true;
+	return lower;
 }
 
 bool sch__has_lower_jobs(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
 {
-	const struct sums *sums = sums_for(c, job, part);
-	const struct sch_quota_holder *leaf = sums ? sch__ledger_leaf(c->ledger, job) : NULL;
-
-	if (!leaf || !leaf->guarantees)
+	if (!sch__may_have_lower_jobs(c->st, job, part) || !sch__ledger_leaf(c->ledger, job)->guarantees)
 		return false;
-	return sums->has_unprotected || sums->by_leaf[leaf->index].leaf;
+	return own_lower_jobs(c, job, part)->has_any || sch__lower_jobs(c, job, part)->has_unreclaimable;
 }
 
 bool sch__fits_in_place_of_lower(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
@@ -50,7 +47,7 @@ bool sch__fits_in_place_of_lower(struct sch_cycle *c, const struct sch_job *job,
 {
 	if (!sch__has_lower_jobs(c, job, part) || option->load.leaf != sch__ledger_leaf(c->ledger, job))
 		return false;
-	const struct sch_quota_load *lower = &sums_for(c, job, part)->by_leaf[option->load.leaf->index];
+	const struct own_lower_jobs *lower = own_lower_jobs(c, job, part);
 	struct sch_quota_load more = option->load;
 
 	for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++)

@@ -16,7 +16,6 @@ void sch__memo_done(struct sch_cycle *c)
 {
 	for (size_t i = 0; i < c->memo->requests.count; i++)
 		sch__request_done(c->memo->requests.v[i]);
-	mu_map_clear(&c->memo->stops);
 	for (size_t i = 0; i < c->memo->credits.count; i++)
 		mu_map_clear(&((struct sch_extra *)c->memo->credits.v[i])->tally);
 }

@@ -1,7 +1,7 @@
 /* sched/backfill/memo.h: the general store for answers that a slice may need again.
  *
- * The key of an answer is its whole question: everything that it depends on, other than the state. While the shortcuts
- * are off (sch_set_shortcuts), each look-up finds a new, empty record. */
+ * The key of an answer is its whole question: everything that it depends on, other than the state. With
+ * sch_wake_everything, each look-up finds a new, empty record. */
 #ifndef SCHED_BACKFILL_MEMO_H
 #define SCHED_BACKFILL_MEMO_H
 
@@ -12,8 +12,6 @@ enum sch_question {
 	SCH_ASK_REQUEST,
 	SCH_ASK_UNRESERVED_NODES,
 	SCH_ASK_RESERVED_TEXT,
-	SCH_ASK_CANDIDATES,
-	SCH_ASK_MERGED_CANDIDATES,
 	SCH_ASK_CREDITS,
 	SCH_ASK_IDLE_USER,
 	SCH_ASK_LOWER_LOADS,
@@ -21,17 +19,18 @@ enum sch_question {
 	SCH_ASK_AWAITED_HOMES,
 	SCH_ASK_ROOM,
 	SCH_ASK_PLAN,
-	SCH_ASK_VICTIMS,
-	SCH_ASK_VICTIM_NODES,
-	SCH_ASK_TOTALS_WITHOUT_VICTIMS
+	SCH_ASK_OFFERS,
+	SCH_ASK_SIZED_OFFERS,
+	SCH_ASK_FAMILY,
+	SCH_ASK_FAMILY_ROOM,
+	SCH_ASK_SHAPE,
+	SCH_ASK_CLASSES_OF_LEAF
 };
 
 struct sch_memo {
 	struct sch_table answers;
-	struct sch_list requests;     /* to be freed */
-	struct sch_sleeper *sleepers; /* see shortcut_failures.c */
-	struct mu_map stops;	      /* see shortcut_settled.c */
-	struct sch_list credits;      /* of held_limits.c, to be freed */
+	struct sch_list requests; /* to be freed */
+	struct sch_list credits;  /* of held_limits.c, to be freed */
 };
 
 /* The record of TYPE for the question that the other arguments make up. It is zeroed at first. */

@@ -2,14 +2,13 @@
 #include "sched/backfill/placement.h"
 
 #include "sched/backfill/charges.h"
+#include "sched/backfill/free_nodes.h"
 #include "sched/backfill/gap_fill.h"
 #include "sched/backfill/home_search.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/observer.h"
 #include "sched/backfill/planning.h"
-#include "sched/backfill/shortcut_failures.h"
-#include "sched/backfill/shortcut_totals.h"
 #include "sched/backfill/victim_list.h"
 #include "sched/fault/end_record.h"
 #include "sched/policy/limit.h"
@@ -192,6 +191,7 @@ static void allocate(const struct search *s, uint32_t count)
 	p->count = count;
 	p->plan = s->view.except;
 	p->start = start;
+	p->is_owner = s->view.is_owner;
 	SCH_OBSERVE(c, placed, p,
 		    &(struct sch_observed_search){s->scope, &s->need, &s->view, s->end_usec, s->until_usec,
 						  plans_bind(c)});
@@ -334,6 +334,20 @@ static uint32_t select_beside_plans(struct search *s, const struct mu_bits *node
 	return s->scope->planned_nodes ? 0 : select_near_devices(s, among);
 }
 
+/* What is known of a request on the available nodes, beside the running jobs alone. */
+struct known_room {
+	uint32_t first_node; /* no node of a lower rank takes it alone */
+	uint32_t misses;     /* searches beside the plans that have failed */
+	bool has_none;
+};
+
+/* Only a preemption frees nodes at once. */
+static struct known_room *known_room(struct sch_cycle *c, const struct sch_request *request)
+{
+	return SCH_MEMO(c, struct known_room, SCH_ASK_ROOM, (uintptr_t)request,
+			c->decision.preemptions.count);
+}
+
 /* Whether the job looks where every job does, so that what is known of the available nodes holds for it. */
 static bool has_plain_scope(const struct sch_cycle *c, const struct sch_scope *scope,
 			    const struct sch_job *job)
@@ -343,7 +357,7 @@ static bool has_plain_scope(const struct sch_cycle *c, const struct sch_scope *s
 
 /* KNOWN is NULL unless the result holds for every job with this request. */
 static uint32_t select_beside_running(const struct search *s, const struct mu_bits *nodes,
-				      struct sch_known_room *known)
+				      struct known_room *known)
 {
 	struct sch_cycle *c = s->c;
 	uint32_t count = sch__choose(&s->need, &c->overlay, nodes, &s->p->request->required,
@@ -366,11 +380,16 @@ static uint32_t select_among(void *arg, const struct mu_bits *nodes)
 				   : select_beside_running(arg, nodes, NULL);
 }
 
-static uint32_t select_on_homes(struct search *s, const struct mu_bits *nodes)
+/* Narrows NODES. */
+static uint32_t select_on_homes(struct search *s, struct mu_bits *nodes)
 {
-	struct sch_home_search search = {
-	    s->scope->rights.homes, s->p->job, s->p->request, s->end_usec, &s->view, select_among, s};
+	const struct sch_request *request = s->p->request;
+	struct sch_home_search search = {s->scope->rights.homes, s->p->job, request, s->end_usec, &s->view,
+					 select_among,		 s};
 
+	if (has_plain_scope(s->c, s->scope, s->p->job)) /* It has passed the quick test. */
+		mu_bits_and(nodes,
+			    sch__free_nodes(s->c, sch__queue_of(s->c, request->need.part), &request->least));
 	return sch__choose_on_homes(s->c, &search, nodes);
 }
 
@@ -386,7 +405,7 @@ static uint32_t select_nodes(struct search *s)
 	bool masked = sch__mask_reserved(c, s->p->resv, s->end_usec, &nodes) || s->view.cores_masked;
 	bool is_shared = has_plain_scope(c, s->scope, s->p->job) && !masked &&
 			 s->need.max_nodes == request->need.max_nodes;
-	struct sch_known_room *known = is_shared ? sch__known_room(c, request) : NULL;
+	struct known_room *known = is_shared ? known_room(c, request) : NULL;
 
 	if (s->scope->rights.homes && !s->p->resv)
 		return select_on_homes(s, &nodes);
@@ -449,11 +468,13 @@ static bool passes_quick_test(struct sch_cycle *c, const struct sch_scope *scope
 	/* The totals count the plans ahead and all reservations against the job, for its whole length. */
 	bool totals_hold = c->st->config.backfill && !scope->rights.goes_first && !p->resv &&
 			   !(planned && planned <= c->now_usec);
+	struct sch_queue *q = sch__queue_of(c, request->need.part);
 
-	if (totals_hold && !sch__may_fit_now(c, sch__queue_of(c, request->need.part), p->job, &request->least,
-					     sch__length(limit_of(p))))
+	if (!sch__free_nodes(c, q, &request->least))
 		return false;
-	return !sch__known_room(c, request)->has_none;
+	if (totals_hold && !sch__may_fit_now(c, q, p->job, &request->least, sch__length(limit_of(p))))
+		return false;
+	return !known_room(c, request)->has_none;
 }
 
 static void show_reserved_cores(void *arg)
@@ -573,12 +594,17 @@ static bool fits_in_gap(struct sch_cycle *c, const struct sch_scope *scope, stru
 	    request->need.blocks_guarded ||
 	    !sch__may_fill_gap(c, sch__queue_of(c, part), p->job, &request->least))
 		return false;
+	const struct mu_bits *free_nodes = sch__free_nodes(c, sch__queue_of(c, part), &request->least);
+
+	if (!free_nodes)
+		return false;
 	gap.rights.plans = SCH_SEE_CLAIMS;
 	mu_bits_copy(&nodes, &request->nodes);
 	mu_bits_and(&nodes, &c->available);
+	mu_bits_and(&nodes, free_nodes);
 	/* A plan that yields on a node without room for the job is no gap. */
 	for (uint32_t r = mu_bits_next(&nodes, 0); r != UINT32_MAX; r = mu_bits_next(&nodes, r + 1))
-		if (!sch__free_without(c, NULL, &request->least, c->st->by_rank[r], &(struct sch_amounts){0}))
+		if (!sch__has_room_now(c, &request->least, c->st->by_rank[r]))
 			mu_bits_clear(&nodes, r);
 	return sch__gap_nodes(sch__cycle_line(c), p->job, part, length, SCH_SEE_AHEAD, &nodes) &&
 	       sch__job_requeues(c->st, p->job) && fits_within_limits(c, &gap, p);
@@ -796,8 +822,10 @@ void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t co
 	Mu__Start *first = p[0]->start;
 	uint32_t rows = 0;
 
-	for (uint32_t k = 0; k < count; k++)
+	for (uint32_t k = 0; k < count; k++) {
+		sch__drop_borrowing_claims(c, p[k]);
 		sch__take(c, p[k]);
+	}
 	sch__cancel_charge(c, p[0]->job, SCH_CHARGE_RESUME);
 	if (count > 1)
 		first->with = mu_arena_reserve(c->arena, count * sizeof(void *));

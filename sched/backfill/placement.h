@@ -23,6 +23,7 @@ struct sch_placement {
 	struct sch_demand demand; /* only where limits or quotas apply */
 	struct sch_tenant tenant;
 	const struct sch_job *waiter; /* for SCH_DEFERS: the job whose homes it would take; may be NULL */
+	bool is_owner;		      /* see rights.h */
 	uint32_t reason;	      /* for the last three outcomes */
 	int64_t allowed_usec;	      /* for SCH_DEFERS: see sch__limit_guard_allows */
 };

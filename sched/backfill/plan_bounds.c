@@ -112,13 +112,6 @@ static bool owner_has_most_plans(const struct sch_cycle *c, const struct sch_que
 	return false;
 }
 
-static bool limits_owners(const struct sch_cycle *c)
-{
-	const uint32_t *most = c->bounds->most_plans;
-
-	return most[BY_USER] || most[BY_USER_AND_PARTITION] || most[BY_ASSOCIATION];
-}
-
 void sch__count_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job, int plans)
 {
 	assert(plans >= 0 || q->plans >= (uint32_t)-plans);
@@ -256,27 +249,9 @@ bool sch__plans_in(const struct sch_cycle *c, const struct sch_queue *q, const s
 	return c->st->config.backfill && !job->het_count;
 }
 
-int64_t sch__min_age_usec(const struct sch_state *st)
-{
-	const Mu__Config *config = sch__conf(st);
-
-	return mu_conf_SchedulerParameters_bf_min_age_reserve(config) * SCH_USEC;
-}
-
 bool sch__is_too_young_to_plan(const struct sch_cycle *c, const struct sch_job *job)
 {
-	int64_t min_age_usec = sch__min_age_usec(c->st);
-
-	return min_age_usec && c->now_usec - job->eligible_usec < min_age_usec;
-}
-
-uint32_t sch__plan_depth(const struct sch_state *st)
-{
-	uint64_t depth = 2 * (uint64_t)st->config.bf_max_job;
-
-	if (depth < SCH_PLAN_DEPTH)
-		return SCH_PLAN_DEPTH;
-	return depth < INT32_MAX ? (uint32_t)depth : INT32_MAX;
+	return c->min_age_usec && c->now_usec - job->eligible_usec < c->min_age_usec;
 }
 
 /* Whether a partition with PLANS may have another, in a pool with EXTRA. */
@@ -399,10 +374,7 @@ static bool may_push_out(const struct sch_cycle *c, const struct sch_queue *q, c
 static bool bounds_allow_another(const struct sch_cycle *c, const struct sch_queue *q,
 				 const struct sch_job *job, const struct mu_bits *nodes)
 {
-	/* With a limit for each owner, the site wants plans to reach past one user's many jobs. */
-	bool too_deep = q->plans_ahead && q->waiting >= sch__plan_depth(c->st) && !limits_owners(c);
-
-	if (too_deep || !is_below_limit(c, q->plans_ahead, q->pool->extra_ahead))
+	if (!is_below_limit(c, q->plans_ahead, q->pool->extra_ahead))
 		return false;
 	if (!is_below_limit(c, q->plans, q->pool->extra) && !may_push_out(c, q, job))
 		return false;
@@ -421,13 +393,6 @@ bool sch__may_add_plan(struct sch_cycle *c, struct sch_queue *q, const struct sc
 	if (owner_has_most_plans(c, q, job))
 		return false;
 	return !sch__is_too_young_to_plan(c, job) && may_reserve(c->st, q, job);
-}
-
-bool sch__no_more_plans(struct sch_cycle *c, struct sch_queue *q)
-{
-	if (q->plans > q->plans_ahead || is_below_limit(c, q->plans_ahead, q->pool->extra_ahead))
-		return false;
-	return !c->st->config.bf_max_job || (q->has_plan_for_nodes && is_all_contested(c, q));
 }
 
 bool sch__plans_beyond_window(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,

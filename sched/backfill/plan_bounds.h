@@ -34,15 +34,10 @@ bool sch__may_keep_plan(struct sch_cycle *c, struct sch_queue *q, const struct s
 /* NODES are those that it could use; NULL: they are not known yet. */
 bool sch__may_add_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		       const struct mu_bits *nodes);
-/* True if no job behind the one that Q has just passed has a plan or can get one. */
-bool sch__no_more_plans(struct sch_cycle *c, struct sch_queue *q);
 /* Whether the head of Q is planned however far away its start is: if it is the first, or uncontested. */
 bool sch__plans_beyond_window(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 			      const struct sch_request *request);
-/* A job gets no first plan while so many ahead of it in its partition wait for nodes. */
-uint32_t sch__plan_depth(const struct sch_state *st);
-/* bf_min_age_reserve, and whether it keeps JOB from a plan. */
-int64_t sch__min_age_usec(const struct sch_state *st);
+/* By bf_min_age_reserve. */
 bool sch__is_too_young_to_plan(const struct sch_cycle *c, const struct sch_job *job);
 
 /* The latest start of a new plan, except for those of sch__plans_beyond_window. */

@@ -7,10 +7,8 @@
 #include "sched/backfill/memo.h"
 #include "sched/backfill/observer.h"
 #include "sched/backfill/plan_bounds.h"
-#include "sched/backfill/shortcut_failures.h"
-#include "sched/backfill/victim_list.h"
+#include "sched/backfill/victim_nodes.h"
 #include "sched/state/het_lookup.h"
-#include "sched/state/launch_retry.h"
 #include "sched/state/plan.h"
 #include "sched/state/topology.h"
 
@@ -45,8 +43,11 @@ void sch__plans_changed(struct sch_cycle *c, const struct sch_job *job)
 	size_t bytes = BYTES_PER_PLAN;
 
 	sch__charge_claims(c, job);
+	sch__single_out(c, job);
 	if (job->plan_start_usec)
 		c->settled = false;
+	if (job->plan_start_usec || notes->is_replanned)
+		sch__note_freed(c, false);
 	if (notes->is_replanned)
 		return;
 	for (const struct sch_plan *plan = sch__line_plans(c->line, job->id); plan; plan = plan->next)
@@ -115,6 +116,39 @@ void sch__drop_plans(struct sch_cycle *c, const struct sch_queue *q, const struc
 		return;
 	for (uint32_t k = 0; k < sch__het_size(job); k++)
 		drop_all(c, sch__het_part(c->st, job, k));
+}
+
+void sch__drop_closed_plans(struct sch_cycle *c)
+{
+	for (const struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++) {
+		struct mu_map_walk walk;
+		uint64_t id = 0;
+
+		if (sch__queue_is_open(q) || !q->plans)
+			continue;
+		mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+		for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));)
+			if (job->queued)
+				sch__drop_plans(c, q, job);
+	}
+}
+
+void sch__drop_borrowing_claims(struct sch_cycle *c, const struct sch_placement *p)
+{
+	if (!p->is_owner || !c->has_claims)
+		return;
+	for (const struct sch_pick *pick = p->pick; pick < p->pick + p->count; pick++)
+		for (const struct sch_line_span *s = c->line->spans[pick->node->rank]; s; s = s->next) {
+			const struct sch_plan *plan = s->plan;
+
+			if (!plan || plan->dropped || !plan->borrows ||
+			    plan->group == sch__plan_group(p->job))
+				continue;
+			const struct sch_job *job = sch__job(c->st, plan->group);
+
+			if (job && plan->from_usec < p->tenant.end_usec)
+				sch__drop_plans(c, sch__queue_of(c, sch__cycle_plans(c, job).part), job);
+		}
 }
 
 void sch__pass_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
@@ -194,18 +228,22 @@ static bool sees_final_load(const struct planning *p)
 	       !p->from_usec && !p->request->need.switches;
 }
 
+/* A slice goes down the queue and only takes resources, until the timeline's epoch changes. So a search that has failed need not
+ * be repeated for a longer job. */
 static int64_t find_start_in_window(struct planning *p, const struct sch_view *view, uint32_t *ret_count)
 {
 	struct sch_cycle *c = p->c;
-	struct sch_failure *failure =
-	    sees_final_load(p) && view->own >= SCH_OWN_AHEAD ? sch__plan_failure(c, p->request, view) : NULL;
+	int64_t *failed_length = NULL;
 
-	if (failure && sch__has_failed(failure, p->length_usec))
+	if (sees_final_load(p) && view->own >= SCH_OWN_AHEAD)
+		failed_length =
+		    SCH_MEMO(c, int64_t, SCH_ASK_PLAN, (uintptr_t)p->request, view->stays, c->line->epoch);
+	if (failed_length && *failed_length && p->length_usec >= *failed_length)
 		return 0;
 	int64_t start = find_start(p, view, c->now_usec + 1, sch__window_end(c) + 1, ret_count);
 
-	if (failure && !start && !p->was_limited)
-		failure->length_usec = p->length_usec;
+	if (failed_length && !start && !p->was_limited)
+		*failed_length = p->length_usec;
 	return start;
 }
 
@@ -437,8 +475,8 @@ static void count_on_preemption(struct planning *p)
 
 	if (!c->st->config.backfill || p->view.resv || !sch__preempts_in(c->st, p->job, p->q->part))
 		return;
-	const struct sch_victim_list *list = sch__victim_list(c, p->job, p->q->part, SCH_LOWER_JOBS);
-	uint64_t victims = c->st->exempts.count + (list ? list->count : 0);
+	const struct sch_lower_jobs *lower = sch__lower_jobs(c, p->job, p->q->part);
+	uint64_t victims = lower->count;
 
 	if (!victims || victims * p->q->plans_ahead >= PREEMPTING_PLANS_WORK) {
 		p->preempts_in_place = victims > 0;
@@ -448,8 +486,7 @@ static void count_on_preemption(struct planning *p)
 	struct sch_request with_victims = *p->request;
 
 	mu_bits_copy(&nodes, &p->request->nodes);
-	if (sch__takes_shortcuts(c->st) && !sch__awaits_launch_retry(p->job)) /* That job has no list. */
-		mu_bits_and(&nodes, sch__nodes_of_candidates(c, list));
+	mu_bits_and(&nodes, &lower->nodes);
 	with_victims.nodes = nodes;
 	sch__assume_preemption(c->line, &c->journal, p->job, &with_victims);
 }
@@ -495,6 +532,25 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 		extend(&p, wanted);
 	sch__journal_rollback(&c->journal, trial);
 	finish(&p);
+}
+
+bool sch__would_get_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			 const struct sch_request *request, const struct sch_resv *resv)
+{
+	struct sch_limit_needs needs;
+	uint32_t count = 0;
+
+	if (!sch__plans_in(c, q, job) || (resv && resv->part_count) ||
+	    !sch__may_add_plan(c, q, job, &request->nodes))
+		return false;
+	struct planning p = planning_of(c, q, job, request, resv, &needs);
+	size_t trial = sch__journal_begin(&c->journal);
+
+	count_on_preemption(&p);
+	int64_t start = find_new_start(&p, &p.view, INT64_MAX, &count);
+
+	sch__journal_rollback(&c->journal, trial);
+	return start != 0;
 }
 
 void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
@@ -552,6 +608,7 @@ void sch__claim(struct sch_cycle *c, const struct sch_placement *p, int64_t star
 	    job,     need,     start_usec,   sch__claim_length(c->st, job, need->part),
 	    p->pick, p->count, .claim = true};
 
+	sch__drop_borrowing_claims(c, p);
 	sch__uncount_plans(c, job);
 	for (struct sch_plan **next = list_plans(c, job, sch__cycle_plans(c, job).count); *next; next++) {
 		if ((*next)->claim)

@@ -19,6 +19,9 @@ enum sch_occasion {
 void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec,
 		   enum sch_occasion occasion);
+/* Whether that would give JOB, which has no plan, one. Takes nothing. */
+bool sch__would_get_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			 const struct sch_request *request, const struct sch_resv *resv);
 /* For a head of Q that has nodes now, but may not take them: keeps those of its plans that stand and are not due. */
 void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 			    const struct sch_request *request, const struct sch_resv *resv);
@@ -26,6 +29,10 @@ void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const stru
 void sch__pass_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
 /* Drops the plans of all components of JOB if they are in Q. */
 void sch__drop_plans(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job);
+/* If P is that of an owner (rights.h), the borrowers that have claimed its nodes lose their plans, and search again. */
+void sch__drop_borrowing_claims(struct sch_cycle *c, const struct sch_placement *p);
+/* Call this before the walk: a plan in a closed partition keeps nothing from other jobs. */
+void sch__drop_closed_plans(struct sch_cycle *c);
 /* JOB, or one of its tasks, has started in place of the plan USED, or with NULL of its first one. Drops that plan and
  * those that are no longer needed. */
 void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_plan *used);

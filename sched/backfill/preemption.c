@@ -79,6 +79,7 @@ static void make_leave(struct sch_cycle *c, struct sch_victim *v)
 
 		if (!tenant)
 			continue;
+		sch__note_tenant(c->ledger->homes, tenant);
 		sch__homes_add(c->ledger->homes, tenant, false);
 		tenant->holder = NULL;
 		tenant->is_leaving = true;
@@ -105,11 +106,13 @@ bool sch__victims_preempt(struct sch_cycle *c, const struct sch_victims *victims
 			sch__remove_victim(c, v, SCH_FROM_NODES);
 		else
 			make_leave(c, v);
+		sch__victim_nodes(v, &c->vacated);
 		sch__repay_victim(c, v, by);
 		sch__notes(c, v->job->id)->is_taken = true;
 	}
 	sch__limit_idle_victims(c);
 	sch__line_forget(c->line);
+	sch__note_freed(c, true);
 	c->settled = false;
 	c->has_victims_left = i < victims->count;
 	return !c->has_victims_left;

@@ -36,13 +36,14 @@ static void pass_jobs_ahead(struct sch_cycle *c, const struct sch_queue *q, cons
 	for (struct sch_queue *other = c->queue; other < c->queue + c->queue_count; other++) {
 		if (!sch__queue_is_open(other) || other->tier < q->tier)
 			continue;
-		if (!other->passed)
-			sch__queue_seek(other, 0);
-		for (; other->head && (other->tier > q->tier || other->head_key < c->at.key); c->steps++) {
-			if (other->head->id != job->id)
-				sch__recall_job(c, other, other->head);
-			other->passed++;
-			sch__queue_advance(other);
+		if (!other->walk.part)
+			sch__queue_seek(c, other, 0);
+		for (struct sch_class_walk *walk = &other->walk;
+		     walk->head && (other->tier > q->tier || walk->head_key < c->at.key); c->steps++) {
+			if (walk->head->id == job->id)
+				sch__walk_advance(walk);
+			else
+				sch__recall_head(c, other);
 		}
 	}
 }

@@ -77,8 +77,7 @@ static void move(struct sch_cycle *c, const struct sch_queue *q, const struct sc
 	if (q->blocked)
 		return;
 	/* J is first in line, so this cycle ends before the jobs behind it take its resources. */
-	for (uint32_t i = 0; i < c->queue_count; i++)
-		c->queue[i].head = NULL;
+	c->ends_early = true;
 }
 
 bool sch__move_to_best_qos(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *j)

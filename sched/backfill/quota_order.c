@@ -10,7 +10,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
-enum { LOOKS_PER_ASSOC = 32, PLACES_PER_STEP = 4 };
+enum { PLACES_PER_STEP = 4 };
 
 /* ---- the waiter ---- */
 
@@ -87,58 +87,78 @@ static bool fits_on_idle_homes(const struct sch_cycle *c, const struct sch_quota
 }
 
 /* Makes JOB the waiter if nothing but room keeps it from starting in PART. */
-static bool try_as_waiter(struct sch_cycle *c, const struct sch_quota_holder *leaf, const struct sch_job *job,
+static void try_as_waiter(struct sch_cycle *c, const struct sch_quota_holder *leaf, const struct sch_job *job,
 			  const struct sch_part *part, struct waiter *waiter)
 {
 	struct sch_quota_option option[SCH_QUOTA_OPTIONS_MAX];
 	struct waiter found = {true, job, .rank = sch__rank(c->st, job, part)};
 
-	if (sch__rare(job)->resv_want || sch__cycle_plans(c, job).claims >= sch__tasks_ready(c, job))
-		return false;
+	if (sch__rare(job)->resv_want)
+		return;
 	sch__ledger_options(c->ledger, job, part, option);
 	if (option->load.leaf != leaf || !sch__ledger_fits_idle(c->ledger, leaf, &option->load))
-		return false;
+		return;
 	uint32_t obstacle = sch__cycle_obstacle(c, job, part);
 
 	if (obstacle && !sch__is_quota_reason(obstacle))
-		return false;
+		return;
 	found.request = sch__cycle_request(c, job, part);
 	found.like = found.request->reason ? NULL : first_possible_home(c, leaf, &found.request->nodes);
 	if (!found.like)
-		return false;
+		return;
 	find_size(&found);
 	if (!fits_on_idle_homes(c, leaf, &found))
-		return false;
+		return;
 	*waiter = found;
-	return true;
 }
 
-/* Looks at the first jobs in PART of each association of ACCOUNT, and of the accounts below it that have no quota. */
-// NOLINTNEXTLINE(misc-no-recursion): SCH_TREE_DEPTH_MAX bounds the depth
-static void find_waiter(struct sch_cycle *c, const struct sch_quota_holder *leaf, const struct sch_part *part,
-			const struct sch_assoc *account, struct waiter *waiter)
+/* By the index of the leaves: the classes in Q of each, in the order of their first jobs. */
+static const struct sch_list *classes_by_leaf(struct sch_cycle *c, const struct sch_queue *q)
 {
-	uint8_t key[SCH_QUOTA_QUEUE_KEY] = {0};
-	uint32_t looks = 0;
+	struct sch_list **by_leaf = SCH_MEMO(c, struct sch_list *, SCH_ASK_CLASSES_OF_LEAF, (uintptr_t)q);
+	struct mu_map_walk walk;
+	uint64_t key = 0;
 
-	mu_put_be32(key, account->row->id);
-	for (const struct sch_job *job = sch__quota_next_queued(&part->by_assoc, key, SCH_QUOTA_KEY_ASSOC);
-	     job && mu_get_be32(key) == account->row->id; c->steps++) {
-		struct sch_rank rank = sch__rank(c->st, job, part);
-		uint32_t assoc = job->assoc;
-		bool is_last = ++looks == LOOKS_PER_ASSOC ||
-			       (waiter->job && sch__is_ahead(&waiter->rank, &rank)) ||
-			       try_as_waiter(c, leaf, job, part, waiter);
+	if (*by_leaf)
+		return *by_leaf;
+	*by_leaf = mu_arena_alloc(c->arena, c->ledger->tree->holder_count * sizeof(**by_leaf));
+	mu_map_walk_from_u64(&walk, &q->part->classes, 0);
+	for (struct sch_job_class *class; (class = mu_map_walk_next_u64(&walk, &key));)
+		sch__list_add(c, &(*by_leaf)[sch__ledger_leaf(c->ledger, class->first)->index], class);
+	return *by_leaf;
+}
 
-		job = sch__quota_next_queued(&part->by_assoc, key,
-					     is_last ? SCH_QUOTA_KEY_ASSOC : SCH_QUOTA_QUEUE_KEY);
-		if (job && job->assoc != assoc)
-			looks = 0;
+/* The first job of CLASS that has neither started nor reclaimed its nodes; NULL if there is none. */
+static const struct sch_job *first_unserved(const struct sch_cycle *c, const struct sch_job_class *class)
+{
+	uint64_t key = class->first_key;
+	const struct sch_job *job = class->first;
+
+	while (job && sch__cycle_plans(c, job).claims >= sch__tasks_ready(c, job))
+		job = mu_map_next_u64(&class->jobs, key + 1, &key);
+	return job;
+}
+
+/* That job speaks for its class. */
+static void find_waiter(struct sch_cycle *c, const struct sch_quota_holder *leaf, const struct sch_queue *q,
+			struct waiter *waiter)
+{
+	const struct sch_list *classes = &classes_by_leaf(c, q)[leaf->index];
+
+	for (size_t i = 0; i < classes->count; i++, c->steps++) {
+		const struct sch_job_class *class = classes->v[i];
+		struct sch_rank rank = {.key = class->first_key, .tier = q->tier};
+
+		if (waiter->job && sch__is_ahead(&waiter->rank, &rank))
+			return;
+		const struct sch_job *job = first_unserved(c, class);
+
+		if (!job)
+			continue;
+		rank = sch__rank(c->st, job, q->part);
+		if (!waiter->job || sch__is_ahead(&rank, &waiter->rank))
+			try_as_waiter(c, leaf, job, q->part, waiter);
 	}
-	/* Users come first among the children. */
-	for (uint32_t i = account->child_count; i-- > 0 && !account->child[i]->row->user;)
-		if (sch__account_leaf(c->ledger->tree, account->child[i]) == leaf)
-			find_waiter(c, leaf, part, account->child[i], waiter);
 }
 
 static const struct waiter *waiter_of(struct sch_cycle *c, const struct sch_quota_holder *leaf)
@@ -151,17 +171,11 @@ static const struct waiter *waiter_of(struct sch_cycle *c, const struct sch_quot
 	waiter->is_known = true;
 	for (const struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
 		if (sch__queue_is_open(q))
-			find_waiter(c, leaf, q->part, leaf->assoc, waiter);
+			find_waiter(c, leaf, q, waiter);
 	return waiter;
 }
 
 /* ---- its room ---- */
-
-/* What one safe job holds of a home until some time; or a home that has room from then on, with the use beside that. */
-struct timed_place {
-	int64_t at_usec;
-	struct sch_home_place place;
-};
 
 static int by_node(const void *a, const void *b)
 {
@@ -172,100 +186,110 @@ static int by_node(const void *a, const void *b)
 	return x->node->rank < y->node->rank ? -1 : 1;
 }
 
-static int by_time(const void *a, const void *b)
+/* The homes of one leaf while its tenants end, one after the other. */
+struct room_search {
+	struct sch_cycle *c;
+	const struct sch_quota_holder *leaf;
+	const struct waiter *waiter;
+	struct sch_table ended; /* by rank: what those have used, as int64_t[SCH_USE_KINDS] */
+	struct mu_bits found;
+	struct sch_awaited_homes *result;
+	uint32_t missing;
+};
+
+/* Adds N to the result if it has room by now. A home that the waiter cannot use is spare when all its tenants have ended. */
+static void try_home(struct room_search *s, const struct sch_node *n)
 {
-	const struct timed_place *x = a, *y = b;
+	const struct sch_homes *homes = s->c->ledger->homes;
+	const int64_t *ended = sch__table_get(&s->ended, &(uint64_t){n->rank}, 1);
+	struct sch_home_place needed = sch__least_place(homes, &s->waiter->each, n);
+	int64_t use[SCH_USE_KINDS];
 
-	if (x->at_usec == y->at_usec)
-		return by_node(&x->place, &y->place);
-	return x->at_usec < y->at_usec ? -1 : 1;
-}
-
-static int by_node_and_time(const void *a, const void *b)
-{
-	const struct timed_place *x = a, *y = b;
-
-	return x->place.node == y->place.node ? by_time(a, b) : by_node(&x->place, &y->place);
-}
-
-static void list_places(struct sch_cycle *c, const struct sch_quota_holder *leaf, struct mu_buf *ret)
-{
-	for (const struct sch_tenant *tenant = c->ledger->homes->of[leaf->index].tenants; tenant;
-	     tenant = tenant->next)
-		for (uint32_t i = 0; tenant->is_added && tenant->holder == leaf && i < tenant->count; i++)
-			mu_buf_add(
-			    ret, &(struct timed_place){sch__after_now(c, tenant->end_usec), tenant->place[i]},
-			    sizeof(struct timed_place));
-	if (ret->len)
-		qsort(ret->data, ret->len / sizeof(struct timed_place), sizeof(struct timed_place),
-		      by_node_and_time);
-	c->steps += ret->len / sizeof(struct timed_place) / PLACES_PER_STEP;
-}
-
-/* When the home with the COUNT jobs of HELD has room for WAITER. One that it cannot use is spare when they have all ended.
- * False if the home is too small. */
-static bool find_room_on(const struct sch_homes *homes, const struct sch_quota_holder *leaf,
-			 const struct waiter *waiter, const struct timed_place *held, size_t count,
-			 struct timed_place *ret)
-{
-	const struct sch_node *n = held->place.node;
-	struct sch_home_place needed = sch__least_place(homes, &waiter->each, n);
-	int64_t share = sch__home_share(homes, leaf, n), use[SCH_USE_KINDS] = {0}, at_usec = 0;
-
-	if (!n->usable || !mu_bits_test(&waiter->request->nodes, n->rank))
-		needed.use[SCH_USE_CPUS] = share;
-	for (size_t i = 0; i < count; i++)
-		for (int k = 0; k < SCH_USE_KINDS; k++)
-			use[k] += held[i].place.use[k];
-	for (size_t i = 0; i < count && (!fits_in_share(&needed, use, share) || held[i].at_usec == at_usec);
-	     i++) {
-		at_usec = held[i].at_usec;
-		for (int k = 0; k < SCH_USE_KINDS; k++)
-			use[k] -= held[i].place.use[k];
-	}
-	if (!fits_in_share(&needed, use, share))
-		return false;
+	needed.share = sch__home_share(homes, s->leaf, n);
+	if (!n->usable || !mu_bits_test(&s->waiter->request->nodes, n->rank))
+		needed.use[SCH_USE_CPUS] = needed.share;
+	sch__use_of_home(homes, s->leaf, n, use);
+	for (int k = 0; ended && k < SCH_USE_KINDS; k++)
+		use[k] -= ended[k];
+	if (!fits_in_share(&needed, use, needed.share))
+		return;
 	for (int k = 0; k < SCH_USE_KINDS; k++)
 		needed.use[k] += use[k];
-	needed.share = share;
-	*ret = (struct timed_place){at_usec, needed};
-	return true;
+	s->result->place[s->result->count++] = needed;
+	mu_bits_set(&s->found, n->rank);
+}
+
+static void try_homes(struct room_search *s, const struct mu_bits *nodes)
+{
+	uint32_t looks = 0;
+
+	for (uint32_t r = 0; s->result->count < s->missing && (r = mu_bits_next(nodes, r)) != UINT32_MAX;
+	     r++, looks++)
+		if (!mu_bits_test(&s->found, r))
+			try_home(s, s->c->st->by_rank[r]);
+	s->c->steps += looks / PLACES_PER_STEP;
+}
+
+static void end_tenant(struct room_search *s, const struct sch_tenant *tenant, struct mu_bits *nodes)
+{
+	for (const struct sch_home_place *place = tenant->place; place < tenant->place + tenant->count;
+	     place++) {
+		int64_t *ended = sch__table_record(&s->ended, s->c->arena, &(uint64_t){place->node->rank}, 1,
+						   sizeof place->use);
+
+		for (int k = 0; k < SCH_USE_KINDS; k++)
+			ended[k] += place->use[k];
+		mu_bits_set(nodes, place->node->rank);
+	}
+	s->c->steps++;
+}
+
+static const struct sch_tenant *next_to_end(const struct room_search *s, struct mu_map_walk *walk)
+{
+	uint64_t key = 0;
+	const struct sch_tenant *tenant = mu_map_walk_next_u64(walk, &key);
+
+	return tenant && tenant->leaf == s->leaf ? tenant : NULL;
+}
+
+/* Finds the first homes that have room. */
+static void wait_for_homes(struct room_search *s)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	const struct sch_homes *homes = s->c->ledger->homes;
+	struct mu_map_walk walk;
+
+	try_homes(s, &homes->of[s->leaf->index].nodes);
+	mu_map_walk_from_u64(&walk, &homes->cache->by_end, (uint64_t)s->leaf->index << 32);
+	for (const struct sch_tenant *tenant = next_to_end(s, &walk);
+	     tenant && s->result->count < s->missing;) {
+		s->result->room_usec = sch__after_now(s->c, tenant->end_usec);
+		for (; tenant && tenant->end_usec <= s->result->room_usec; tenant = next_to_end(s, &walk))
+			end_tenant(s, tenant, &nodes);
+		try_homes(s, &nodes);
+		mu_bits_andnot(&nodes, &nodes);
+	}
 }
 
 /* Leaves RET without a waiter if that will never have room. */
 static void find_room(struct sch_cycle *c, const struct sch_quota_holder *leaf, const struct waiter *waiter,
 		      struct sch_awaited_homes *ret)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf memory = {0};
 	const struct sch_homes *homes = c->ledger->homes;
 	struct sch_home_budget budget = sch__home_budget(homes, leaf);
 	int64_t spare = MU_MIN(spare_nodes(homes, &budget, waiter), (int64_t)waiter->nodes);
-	uint32_t missing = waiter->nodes - (uint32_t)spare, rooms = 0;
+	struct sch_awaited_homes awaited = {waiter->job, .like = waiter->like,
+					    .spare_share = spare * SCH_WHOLE_NODE};
+	struct room_search s = {c, leaf, waiter, .result = &awaited,
+				.missing = waiter->nodes - (uint32_t)spare};
 
-	if (missing)
-		list_places(c, leaf, &memory);
-	struct timed_place *list = (struct timed_place *)memory.data;
-	size_t count = memory.len / sizeof(*list);
-
-	/* The homes with room replace the places at the head of the list. */
-	for (size_t first = 0, end = 0; first < count; first = end) {
-		while (end < count && list[end].place.node == list[first].place.node)
-			end++;
-		if (find_room_on(homes, leaf, waiter, list + first, end - first, &list[rooms]))
-			rooms++;
-	}
-	if (rooms < missing)
-		return;
-	*ret = (struct sch_awaited_homes){waiter->job, .count = missing, .like = waiter->like,
-					  .spare_share = spare * SCH_WHOLE_NODE};
-	if (!missing)
-		return;
-	qsort(list, rooms, sizeof(*list), by_time);
-	ret->room_usec = list[missing - 1].at_usec;
-	ret->place = mu_arena_reserve(c->arena, missing * sizeof(*ret->place));
-	for (uint32_t i = 0; i < missing; i++)
-		ret->place[i] = list[i].place;
-	qsort(ret->place, missing, sizeof(*ret->place), by_node);
+	awaited.place = mu_arena_reserve(c->arena, (s.missing + 1) * sizeof(*awaited.place));
+	if (s.missing)
+		wait_for_homes(&s);
+	mu_bits_free(&s.found);
+	qsort(awaited.place, awaited.count, sizeof(*awaited.place), by_node);
+	if (awaited.count == s.missing)
+		*ret = awaited;
 }
 
 /* ---- the jobs behind it ---- */

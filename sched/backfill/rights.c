@@ -47,5 +47,6 @@ struct sch_view sch__rights_view(const struct sch_state *st, const struct sch_ri
 	struct sch_view view = sch__view(st, job, part, resv);
 
 	view.plans = rights->plans;
+	view.is_owner = sch__is_owner(rights);
 	return view;
 }

@@ -30,6 +30,12 @@ struct sch_rights {
 	bool takes_held_nodes; /* it reclaims only jobs that have passed it; see held_nodes.h */
 };
 
+/* Whether the job has to be safe on its own account's homes. It would reclaim a borrower there, so it also takes its claim. */
+static inline bool sch__is_owner(const struct sch_rights *rights)
+{
+	return rights->homes && rights->standing.kind != SCH_WITHIN_PARENT_QUOTA;
+}
+
 /* Of a job that starts on its claim, or resumes after a fault. */
 #define SCH_RIGHTS_OF_PROMISE \
 	((struct sch_rights){.goes_first = true, .plans = SCH_SEE_CLAIMS, .standing.kind = SCH_BEYOND_QUOTA})

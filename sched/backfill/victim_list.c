@@ -3,22 +3,21 @@
 
 #include <stdlib.h>
 
+#include "proto/base/min_max.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/idle_gpus.h"
-#include "sched/backfill/memo.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/borrowing.h"
 #include "sched/policy/homes.h"
+#include "sched/select/occupants.h"
 #include "sched/state/account.h"
 #include "sched/state/checkpoint.h"
+#include "sched/state/cluster.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/launch_retry.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
-
-/* A job without GPUs counts with its share of the node's GPUs, or on a node without any, with an eighth for each CPU. */
-enum { GPU_SIZE = 1024, CPU_SIZE = GPU_SIZE / 8 };
 
 enum { STEPS_PER_CANDIDATE = 2, STEPS_PER_CREDIT = 3 };
 
@@ -26,23 +25,7 @@ enum { STEPS_PER_CANDIDATE = 2, STEPS_PER_CREDIT = 3 };
 
 struct sch_amounts sch__alloc_amounts(const struct sch_alloc *a)
 {
-	struct sch_amounts held = {.cpus = a->cpus, .mem_mib = (int64_t)a->mem_mib};
-
-	for (uint32_t i = 0; i < a->got_count; i++)
-		if (a->node->gpu_entries >> a->got[i].entry & 1)
-			held.gpus += (int64_t)a->got[i].count;
-	return held;
-}
-
-static uint64_t size_of(const struct sch_alloc *a)
-{
-	const struct sch_node *n = a->node;
-	uint64_t gpus = (uint64_t)sch__alloc_amounts(a).gpus;
-
-	if (gpus)
-		return gpus * GPU_SIZE;
-	return n->gpus ? 1 + (uint64_t)a->cpus * n->gpus * GPU_SIZE / n->row->cpus
-		       : (uint64_t)a->cpus * CPU_SIZE;
+	return (struct sch_amounts){a->cpus, (int64_t)sch__alloc_gpus(a), .mem_mib = (int64_t)a->mem_mib};
 }
 
 void sch__victim_add_allocs(struct sch_victim *v, struct sch_job *component)
@@ -52,7 +35,7 @@ void sch__victim_add_allocs(struct sch_victim *v, struct sch_job *component)
 		if (a->released || a->lost || a->parked || sch__is_overlapped(a))
 			continue;
 		v->held[v->held_count++] = (struct sch_held){component, a, a->node->rank};
-		v->size += size_of(a);
+		v->size += sch__alloc_size(a);
 	}
 }
 
@@ -180,24 +163,55 @@ static struct terms preemption_terms(const struct sch_state *st, const struct sc
 	return (struct terms){how, rank, .grace_usec = sch__preempt_grace_sec(st, running) * SCH_USEC};
 }
 
-/* By tier, QOS priority and nice value. */
+/* By tier and QOS priority. */
+static uint64_t reclaim_rank(const struct sch_part *part, const struct sch_qos *qos)
+{
+	enum { QOS_BITS = 32 };
+	uint64_t tier = part ? (uint16_t)sch__tier(part) : 0;
+
+	return tier << QOS_BITS | (qos ? qos->row->priority : 0);
+}
+
+uint64_t sch__rank_with_nice(uint64_t reclaim_rank, int32_t nice)
+{
+	enum { NICE_BITS = 15, NICE_MAX = (1 << (NICE_BITS - 1)) - 1 };
+
+	return reclaim_rank << NICE_BITS | (uint64_t)(NICE_MAX - MU_MAX(MU_MIN(nice, NICE_MAX), -NICE_MAX));
+}
+
+struct sch_class_terms sch__class_terms(const struct sch_state *st, const struct sch_str *qos,
+					const struct sch_str *partition, const struct sch_job *job,
+					const struct sch_part *part)
+{
+	const struct sch_part *its_part = sch__part(st, sch__text(partition));
+	const struct sch_qos *its_qos = sch__qos(st, sch__text(qos));
+	const struct sch_qos *by = sch__qos(st, sch__text(job->qos));
+	struct sch_class_terms terms = {SCH_PREEMPT_OFF, .reclaim_rank = reclaim_rank(its_part, its_qos),
+					.least_run_usec = sch__reclaim_least_run_usec(st, its_qos)};
+
+	if (st->config.preempt_by == SCH_BY_PARTITION && its_part && sch__tier(its_part) < sch__tier(part)) {
+		terms.how = sch__preempt_mode(its_part->row->conf->preempt_mode, st->config.preempt_mode);
+		terms.lower_rank = sch__tier(its_part);
+	}
+	if (st->config.preempt_by == SCH_BY_QOS && its_qos && by && sch__qos_may_preempt(st, by, qos->text)) {
+		terms.how = sch__preempt_mode(its_qos->row->preempt_mode, st->config.preempt_mode);
+		terms.needs_lower_priority = its_qos == by;
+		terms.lower_rank = its_qos->row->priority;
+	}
+	return terms;
+}
+
 static struct terms reclaim_terms(const struct sch_cycle *c, const struct sch_job *running)
 {
-	enum { NICE_BITS = 15, QOS_BITS = 32, NICE_MAX = (1 << (NICE_BITS - 1)) - 1 };
 	const struct sch_part *part = sch__part(c->st, sch__text(running->partition));
 	const struct sch_qos *qos = sch__qos(c->st, sch__text(running->qos));
 	struct sch_reclaim_terms terms = sch__reclaim_terms(c->st, running);
-	int32_t nice = running->spec->nice;
-	uint64_t rank = part ? (uint16_t)sch__tier(part) : 0;
 
 	if (!sch__may_be_preempted(running))
 		return (struct terms){SCH_PREEMPT_OFF};
-	if (nice > NICE_MAX || nice < -NICE_MAX)
-		nice = nice > 0 ? NICE_MAX : -NICE_MAX;
-	rank = rank << QOS_BITS | (qos ? qos->row->priority : 0);
-	rank = rank << NICE_BITS | (uint64_t)(NICE_MAX - nice);
-	return (struct terms){SCH_PREEMPT_REQUEUE, rank, terms.grace_usec,
-			      terms.not_before_usec > c->now_usec ? terms.not_before_usec : 0};
+	return (struct terms){
+	    SCH_PREEMPT_REQUEUE, sch__rank_with_nice(reclaim_rank(part, qos), running->spec->nice),
+	    terms.grace_usec, terms.not_before_usec > c->now_usec ? terms.not_before_usec : 0};
 }
 
 /* Only an idle job has the rank 0. */
@@ -275,28 +289,30 @@ static void find_loss(struct sch_cycle *c, struct sch_victim *v, uint32_t nodes)
 	v->lost_sec = lost_usec > SCH_USEC ? lost_usec / SCH_USEC : 1;
 	v->work = v->size * (uint64_t)(v->lost_sec + protection_usec / SCH_USEC);
 	v->unsaved_since_usec -= protection_usec;
-	c->steps += v->held_count;
 }
 
-static void add_up_nodes(struct sch_victim_list *list)
+void sch__count_preemptable(struct sch_cycle *c, struct sch_victim_list *list, bool is_counted)
 {
+	if (!c->preemptable)
+		c->preemptable = mu_arena_alloc(c->arena, (c->st->node_count + 1) * sizeof(*c->preemptable));
 	for (const struct sch_victim *v = list->v; v < list->v + list->count; v++)
 		for (uint32_t i = 0; i < v->held_count; i++) {
-			const struct sch_alloc *a = v->held[i].alloc;
-			struct sch_preemptable *on_node = &list->by_node[a->node->rank];
-			struct sch_amounts held = sch__alloc_amounts(a);
+			struct sch_preemptable *on_node = &c->preemptable[v->held[i].rank];
+
+			if (!is_counted) {
+				*on_node = (struct sch_preemptable){0};
+				continue;
+			}
+			struct sch_amounts held = sch__alloc_amounts(v->held[i].alloc);
 
 			sch__amounts_add(&on_node->amounts, &held, 1);
 			on_node->work += v->work;
 			on_node->jobs++;
 		}
-	for (struct sch_victim *v = list->v; v < list->v + list->count; v++) {
+	for (struct sch_victim *v = list->v; is_counted && v < list->v + list->count; v++) {
 		v->node_work = UINT64_MAX;
-		for (uint32_t i = 0; i < v->held_count; i++) {
-			uint64_t work = list->by_node[v->held[i].rank].work;
-
-			v->node_work = work < v->node_work ? work : v->node_work;
-		}
+		for (uint32_t i = 0; i < v->held_count; i++)
+			v->node_work = MU_MIN(v->node_work, c->preemptable[v->held[i].rank].work);
 	}
 }
 
@@ -347,190 +363,131 @@ bool sch__may_take(const struct sch_cycle *c, const struct sch_rights *rights, c
 	return sch__is_above_share(c->ledger, v->load, taker);
 }
 
-/* False if PreemptType rules RUNNING out by its QOS alone. */
-static bool may_be_lower(const struct sch_cycle *c, const struct sch_job *running, const struct sch_qos *by)
+bool sch__may_have_lower_jobs(const struct sch_state *st, const struct sch_job *job,
+			      const struct sch_part *part)
 {
-	return !by || !running->qos || sch__qos_may_preempt(c->st, by, running->qos->text);
-}
+	if (st->config.preempt_by == SCH_BY_QOS) {
+		const struct sch_qos *qos = sch__qos(st, sch__text(job->qos));
 
-static void find_candidates(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-			    const struct sch_qos *qos, enum sch_victim_kind kind,
-			    struct sch_victim_list *list)
-{
-	struct mu_map_walk walk;
-	uint64_t end = 0;
-
-	list->v = mu_arena_reserve(c->arena, (c->st->running.count + 1) * sizeof(list->v[0]));
-	list->by_node = mu_arena_alloc(c->arena, (c->st->node_count + 1) * sizeof(*list->by_node));
-	mu_map_walk_from_u64(&walk, &c->st->running, 0);
-	c->steps += c->st->running.count * STEPS_PER_CANDIDATE;
-	if (sch__cycle_is_abandoned(c))
-		return;
-	for (struct sch_job *running; (running = mu_map_walk_next_u64(&walk, &end));) {
-		struct sch_victim *v = &list->v[list->count];
-		bool is_idle = sch__is_idle_victim(c, running, job);
-		bool reclaims = kind == SCH_BORROWING_JOBS && !is_idle;
-
-		if (running->het_offset || (kind == SCH_IDLE_JOBS && !is_idle))
-			continue;
-		if (!reclaims && !is_idle && !may_be_lower(c, running, qos))
-			continue;
-		if (reclaims && !sch__is_borrowing(c->ledger->homes, running))
-			continue;
-		*v = (struct sch_victim){.job = running,
-					 .is_idle = is_idle,
-					 .reclaims = reclaims,
-					 .load = load_of_run(c, running)};
-		uint32_t nodes = find_terms(c, job, part, v);
-
-		if (!nodes)
-			continue;
-		find_loss(c, v, nodes);
-		list->count++;
+		return qos && (qos->row->n_preempt || sch__preempt_within(st, qos));
 	}
-	add_up_nodes(list);
-}
-
-bool sch__may_have_lower_jobs(const struct sch_state *st, const struct sch_part *part)
-{
 	for (uint32_t i = 0; st->config.preempt_by == SCH_BY_PARTITION && i < st->part_count; i++)
 		if (sch__tier(st->part[i]) < sch__tier(part))
 			return true;
-	return st->config.preempt_by == SCH_BY_QOS;
+	return false;
 }
 
-static struct sch_victim_list *empty_list(struct sch_cycle *c)
+bool sch__may_have_victims(const struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			   enum sch_victim_kind kind)
 {
-	struct sch_victim_list *list =
-	    SCH_MEMO(c, struct sch_victim_list, SCH_ASK_CANDIDATES, SCH_NO_VICTIMS);
-
-	if (!list->v) {
-		list->v = mu_arena_alloc(c->arena, sizeof(list->v[0]));
-		list->by_node = mu_arena_alloc(c->arena, (c->st->node_count + 1) * sizeof(*list->by_node));
-	}
-	return list;
-}
-
-static struct sch_victim_list *plain_list(struct sch_cycle *c, const struct sch_job *job,
-					  const struct sch_part *part, enum sch_victim_kind kind)
-{
-	bool reclaims = kind == SCH_BORROWING_JOBS,
-	     by_qos = kind == SCH_LOWER_JOBS && c->st->config.preempt_by == SCH_BY_QOS;
-	const struct sch_qos *qos = by_qos ? sch__qos(c->st, sch__text(job->qos)) : NULL;
-	bool by_priority = sch__preempt_within(c->st, qos);
-	bool depends_on_tier = kind == SCH_LOWER_JOBS && !by_qos;
-	uint64_t steps_before = c->steps;
-	bool has_lower_jobs = by_qos ? by_priority || (qos && qos->row->n_preempt)
-				     : depends_on_tier && sch__may_have_lower_jobs(c->st, part);
-
-	if (kind == SCH_NO_VICTIMS || !(reclaims || has_lower_jobs || c->has_idle_victims))
-		return NULL;
-	if (sch__awaits_launch_retry(job))
-		return reclaims ? empty_list(c) : NULL;
-	struct sch_victim_list *list = SCH_MEMO(
-	    c, struct sch_victim_list, SCH_ASK_CANDIDATES, kind, depends_on_tier ? sch__tier(part) : 0,
-	    (uintptr_t)qos, by_priority ? job->priority : 0, sch__idle_victims_key(c, job));
-
-	if (!list->v)
-		find_candidates(c, job, part, qos, kind, list);
-	if (!by_priority) /* Every slice makes these lists again. */
-		c->setup += c->steps - steps_before;
-	return list->count || reclaims ? list : NULL;
-}
-
-bool sch__yields_beside_borrowers(const struct sch_cycle *c, const struct sch_victim *v,
-				  const struct sch_quota_holder *leaf)
-{
-	/* An idle job is in the list of borrowing jobs. A suspended one would keep its GPUs and its part of the quota. */
-	if (v->is_idle || v->how == SCH_PREEMPT_SUSPEND)
+	if (sch__reclaims(kind))
+		return true;
+	if (kind == SCH_NO_VICTIMS || sch__awaits_launch_retry(job))
 		return false;
-	if (sch__is_borrowing(c->ledger->homes, v->job))
+	return c->has_idle_victims || (kind == SCH_LOWER_JOBS && sch__may_have_lower_jobs(c->st, job, part));
+}
+
+/* Whether a job of LEAF that reclaims may also preempt V by PreemptType. */
+static bool yields_beside_borrowers(const struct sch_cycle *c, const struct sch_victim *v,
+				    const struct sch_quota_holder *leaf)
+{
+	/* A suspended job would keep its GPUs and its part of the quota. */
+	if (v->how == SCH_PREEMPT_SUSPEND)
 		return false;
 	return !has_quota(c, v->job) || sch__ledger_leaf(c->ledger, v->job) == leaf;
 }
 
-static struct sch_victim *add_copy(struct sch_victim_list *list, const struct sch_victim *v)
+bool sch__find_candidate(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			 enum sch_victim_kind kind, struct sch_job *running, struct sch_victim *ret)
 {
-	struct sch_victim *copy = &list->v[list->count++];
+	bool is_idle = sch__is_idle_victim(c, running, job);
+	bool reclaims = sch__reclaims(kind) && !is_idle && sch__is_borrowing(c->ledger->homes, running);
+	bool is_lower = !is_idle && !reclaims;
 
-	*copy = *v;
-	copy->removal = SCH_NOT_REMOVED;
-	copy->wanted_in = copy->excluded_in = copy->needed_in = copy->removed_in = 0;
-	return copy;
+	if (running->state != JOB_RUNNING || sch__awaits_launch_retry(job))
+		return false;
+	if (is_lower && kind != SCH_LOWER_JOBS && kind != SCH_BORROWING_AND_LOWER_JOBS)
+		return false;
+	*ret = (struct sch_victim){.job = running, .is_idle = is_idle, .reclaims = reclaims};
+	uint32_t nodes = find_terms(c, job, part, ret);
+
+	if (!nodes)
+		return false;
+	if (is_lower && kind == SCH_BORROWING_AND_LOWER_JOBS) {
+		if (!yields_beside_borrowers(c, ret, sch__ledger_leaf(c->ledger, job)))
+			return false;
+		ret->rank = reclaim_terms(c, running).rank + 1; /* as in terms_of */
+	}
+	ret->load = load_of_run(c, running);
+	find_loss(c, ret, nodes);
+	return true;
 }
 
-/* Both kinds are ranked as for a reclaim. */
-static struct sch_victim_list *merged_list(struct sch_cycle *c, const struct sch_job *job,
-					   const struct sch_part *part)
+/* Lists each job on NODES once, by its first component. */
+static void list_jobs_on(struct sch_cycle *c, const struct mu_bits *nodes, struct sch_list *ret)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map listed = {0};
-	const struct sch_quota_holder *leaf = sch__ledger_leaf(c->ledger, job);
-	const struct sch_victim_list *lower = plain_list(c, job, part, SCH_LOWER_JOBS);
-	struct sch_victim_list *borrowing = plain_list(c, job, part, SCH_BORROWING_JOBS);
 
-	if (!lower)
-		return borrowing;
-	struct sch_victim_list *list =
-	    SCH_MEMO(c, struct sch_victim_list, SCH_ASK_MERGED_CANDIDATES, (uintptr_t)lower, leaf->index);
+	for (uint32_t r = 0; (r = mu_bits_next(nodes, r)) != UINT32_MAX; r++) {
+		const struct sch_node *n = c->st->by_rank[r];
 
-	if (list->v)
-		return list;
-	list->v = mu_arena_reserve(c->arena, (lower->count + borrowing->count) * sizeof(list->v[0]));
-	list->by_node = mu_arena_alloc(c->arena, (c->st->node_count + 1) * sizeof(*list->by_node));
-	for (const struct sch_victim *v = lower->v; v < lower->v + lower->count; v++) {
-		if (!sch__yields_beside_borrowers(c, v, leaf))
-			continue;
-		add_copy(list, v)->rank = reclaim_terms(c, v->job).rank + 1; /* as in terms_of */
-		mu_map_put_u64(&listed, v->job->id, list);
+		for (const struct sch_hold *hold = n->hold; hold < n->hold + n->hold_count; hold++) {
+			struct sch_job *job = sch__het_leader(c->st, hold->job);
+
+			if (!job || hold->attempt != hold->job->attempt || hold->job->state != JOB_RUNNING)
+				continue;
+			bool is_only_here =
+			    !job->het_count && job->run->alloc_count + job->run->left_count == 1;
+
+			if (is_only_here || !mu_map_put_u64(&listed, job->id, job))
+				sch__list_add(c, ret, job);
+		}
 	}
-	for (const struct sch_victim *v = borrowing->v; v < borrowing->v + borrowing->count; v++)
-		if (!mu_map_get_u64(&listed, v->job->id))
-			add_copy(list, v);
-	add_up_nodes(list);
-	c->steps += list->count;
-	c->setup += list->count;
-	return list;
 }
 
-struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
-					 const struct sch_part *part, enum sch_victim_kind kind)
+static void list_all_jobs(struct sch_cycle *c, const struct mu_map *jobs, struct sch_list *ret)
 {
-	return kind == SCH_BORROWING_AND_LOWER_JOBS ? merged_list(c, job, part)
-						    : plain_list(c, job, part, kind);
-}
-
-static void add_nodes_of_run(const struct sch_job *job, struct mu_bits *nodes)
-{
-	for (uint32_t i = 0; i < job->run->alloc_count; i++)
-		if (job->run->alloc[i].node)
-			mu_bits_set(nodes, job->run->alloc[i].node->rank);
-}
-
-const struct mu_bits *sch__nodes_of_candidates(struct sch_cycle *c, const struct sch_victim_list *list)
-{
-	struct mu_bits *nodes = SCH_MEMO(c, struct mu_bits, SCH_ASK_VICTIM_NODES, (uintptr_t)list);
 	struct mu_map_walk walk;
 	uint64_t key = 0;
 
-	if (nodes->word)
-		return nodes;
-	*nodes = sch__cycle_bits(c);
-	for (uint32_t i = 0; list && i < list->count; i++)
-		add_nodes_of_run(list->v[i].job, nodes);
-	mu_map_walk_from_u64(&walk, &c->st->exempts, 0);
-	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key));)
-		add_nodes_of_run(job, nodes);
-	return nodes;
+	mu_map_walk_from_u64(&walk, jobs, 0);
+	for (struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key));)
+		if (!job->het_offset)
+			sch__list_add(c, ret, job);
 }
 
-bool sch__free_without(const struct sch_cycle *c, const struct sch_victim_list *list,
-		       const struct sch_minimum *least, const struct sch_node *n, struct sch_amounts *ret)
+struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
+					 const struct sch_part *part, enum sch_victim_kind kind,
+					 const struct mu_bits *nodes)
 {
-	const struct sch_preemptable *held = list ? &list->by_node[n->rank] : NULL;
+	struct sch_victim_list *list = mu_arena_alloc(c->arena, sizeof(*list));
+	struct sch_list jobs = {0};
+
+	if (nodes)
+		list_jobs_on(c, nodes, &jobs);
+	else
+		list_all_jobs(c, kind == SCH_IDLE_JOBS ? &c->st->idle_gpus : &c->st->running, &jobs);
+	list->v = mu_arena_reserve(c->arena, (jobs.count + 1) * sizeof(list->v[0]));
+	for (size_t i = 0; i < jobs.count; i++)
+		if (sch__find_candidate(c, job, part, kind, jobs.v[i], &list->v[list->count]))
+			c->steps += list->v[list->count++].held_count;
+	c->steps += jobs.count * STEPS_PER_CANDIDATE;
+	return list;
+}
+
+bool sch__has_room_now(const struct sch_cycle *c, const struct sch_minimum *least, const struct sch_node *n)
+{
+	return sch__free_in_room(c->st, least, n, sch__overlay_see(&c->overlay, n), &(struct sch_amounts){0});
+}
+
+bool sch__free_without(const struct sch_cycle *c, const struct sch_minimum *least, const struct sch_node *n,
+		       struct sch_amounts *ret)
+{
+	const struct sch_preemptable *held = &c->preemptable[n->rank];
 	const struct sch_room *room = sch__overlay_see(&c->overlay, n);
 	bool has_enough = sch__free_in_room(c->st, least, n, room, ret);
 
-	if (!held || !held->jobs)
+	if (!held->jobs)
 		return has_enough;
 	sch__amounts_add(ret, &held->amounts, 1);
 	ret->devices = least->node.devices;
@@ -601,7 +558,6 @@ struct sch_victim **sch__victims_sorted(struct sch_cycle *c, struct sch_victim_l
 	for (uint32_t i = 0; i < list->count; i++)
 		list->sorted[order][i] = &list->v[i];
 	c->steps += list->count;
-	c->setup += list->count;
 	sch__sort_victims(list->sorted[order], list->count, order);
 	return list->sorted[order];
 }

@@ -1,6 +1,6 @@
 /* sched/backfill/victim_list.h: the running jobs that may be preempted, and what each would lose.
  *
- * A list depends only on the state and the homes. sch__may_take further bounds each search. See
+ * A list is made for one search, from the jobs on some nodes. sch__may_take further bounds each search. See
  * sched/job/preempt.h for who may preempt whom by PreemptType. */
 #ifndef SCHED_BACKFILL_VICTIM_LIST_H
 #define SCHED_BACKFILL_VICTIM_LIST_H
@@ -72,7 +72,6 @@ struct sch_victim_tag {
 struct sch_victim_list {
 	struct sch_victim *v;
 	uint32_t count;
-	struct sch_preemptable *by_node; /* by rank */
 	struct sch_victim **sorted[SCH_VICTIM_ORDERS];
 	uint32_t marks;
 	struct sch_victim_tag *tag; /* one for each candidate; these two are for victims.c */
@@ -86,27 +85,45 @@ static inline bool sch__equally_useful(const struct sch_victim_list *list, const
 	return list->tag[a - list->v].useful_in == list->tag[b - list->v].useful_in;
 }
 
-/* The candidates of that KIND for JOB in PART; NULL if there are none. Borrowing jobs always have a list, because a job
- * within its quota also claims the nodes of jobs that are leaving. */
+/* False if JOB in PART has no victims of that KIND, whatever runs. A job within its quota always may, because it also claims the
+ * nodes of jobs that are leaving. */
+bool sch__may_have_victims(const struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			   enum sch_victim_kind kind);
+/* Whether RUNNING, which is a first component, is such a victim. If so, RET has its terms and what it would lose. */
+bool sch__find_candidate(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			 enum sch_victim_kind kind, struct sch_job *running, struct sch_victim *ret);
+/* The candidates on NODES, or with NULL all of them. */
 struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
-					 const struct sch_part *part, enum sch_victim_kind kind);
-/* Whether V, which is one of SCH_LOWER_JOBS, is also among the SCH_BORROWING_AND_LOWER_JOBS of a job of LEAF, as a lower
- * job. With a LEAF of NULL, whether it is for all accounts. */
-bool sch__yields_beside_borrowers(const struct sch_cycle *c, const struct sch_victim *v,
-				  const struct sch_quota_holder *leaf);
+					 const struct sch_part *part, enum sch_victim_kind kind,
+					 const struct mu_bits *nodes);
+/* Enters what the candidates of LIST hold in c->preemptable, and sets their node_work. With IS_COUNTED false, clears that again. */
+void sch__count_preemptable(struct sch_cycle *c, struct sch_victim_list *list, bool is_counted);
+
+/* What the QOS and the partition of a running job tell of its terms, for one preemptor. */
+struct sch_class_terms {
+	enum sch_preempt_how how; /* by PreemptType; SCH_PREEMPT_OFF: no such job gives way */
+	bool needs_lower_priority;
+	uint64_t lower_rank, reclaim_rank; /* the latter without the nice value */
+	int64_t least_run_usec;		   /* before a reclaim */
+};
+struct sch_class_terms sch__class_terms(const struct sch_state *st, const struct sch_str *qos,
+					const struct sch_str *partition, const struct sch_job *job,
+					const struct sch_part *part);
+uint64_t sch__rank_with_nice(uint64_t reclaim_rank, int32_t nice);
+
 /* Whether the quotas let a job with RIGHTS take V, beside the victims that it has so far (sch__repay_victim). */
 bool sch__may_take(const struct sch_cycle *c, const struct sch_rights *rights, const struct sch_victim *v);
-/* False if PreemptType lets no job in PART preempt. */
-bool sch__may_have_lower_jobs(const struct sch_state *st, const struct sch_part *part);
-/* The nodes of the candidates of LIST, which may be NULL, and of the jobs that are exempt from preemption for a while. */
-const struct mu_bits *sch__nodes_of_candidates(struct sch_cycle *c, const struct sch_victim_list *list);
+/* False if PreemptType lets JOB in PART preempt nobody. */
+bool sch__may_have_lower_jobs(const struct sch_state *st, const struct sch_job *job,
+			      const struct sch_part *part);
 /* All candidates of LIST, the first to be preempted first. */
 struct sch_victim **sch__victims_sorted(struct sch_cycle *c, struct sch_victim_list *list,
 					enum sch_victim_order order);
 void sch__sort_victims(struct sch_victim **v, uint32_t count, enum sch_victim_order order);
-/* As sch__free_in_room for N now, if all candidates of LIST were gone. LIST may be NULL. */
-bool sch__free_without(const struct sch_cycle *c, const struct sch_victim_list *list,
-		       const struct sch_minimum *least, const struct sch_node *n, struct sch_amounts *ret);
+/* As sch__free_in_room for N now, if all that c->preemptable has were gone. */
+bool sch__free_without(const struct sch_cycle *c, const struct sch_minimum *least, const struct sch_node *n,
+		       struct sch_amounts *ret);
+bool sch__has_room_now(const struct sch_cycle *c, const struct sch_minimum *least, const struct sch_node *n);
 
 struct sch_amounts sch__alloc_amounts(const struct sch_alloc *a);
 /* Appends what COMPONENT holds to V->held, which has room. */

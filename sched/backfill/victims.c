@@ -6,7 +6,9 @@
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/observer.h"
+#include "sched/backfill/victim_nodes.h"
 #include "sched/job/preempt.h"
+#include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 
 enum {
@@ -15,6 +17,10 @@ enum {
 	FEW_VICTIMS = 8, /* with more, it pays to find the indispensable ones first */
 	SMALL_PART = 16, /* of a list: sorting it costs less than a pass over the whole list */
 	SCRATCH_ARRAYS = 5,
+	SPARE_NODES = 24, /* a search begins with these, beside a little more than the job needs */
+	GROWTH = 4,
+	MANY_CANDIDATES =
+	    1024,	   /* with more, it takes whole nodes, the cheapest first, and tries no other order */
 	WAIT_PER_LOSS = 10 /* see sch__has_passed */
 };
 
@@ -35,11 +41,12 @@ struct search {
 	struct sch_cycle *c;
 	const struct sch_victim_search *question;
 	struct sch_victim_list *list;
-	uint32_t id;		    /* see sch_victim_tag.useful_in */
-	struct mu_bits allowed;	    /* the nodes on which the job may start at all */
-	struct mu_bits free;	    /* of those, the ones that have room without further victims */
-	struct mu_bits nodes, used; /* of the last trial: where it looked, and what the job would get */
-	int64_t gone_usec;	    /* and when; 0: at once */
+	const struct mu_bits *among; /* where it looks; NULL: everywhere */
+	uint32_t id;		     /* see sch_victim_tag.useful_in */
+	struct mu_bits allowed;	     /* the nodes on which the job may start at all */
+	struct mu_bits free;	     /* of those, the ones that have room without further victims */
+	struct mu_bits nodes, used;  /* of the last trial: where it looked, and what the job would get */
+	int64_t gone_usec;	     /* and when; 0: at once */
 	struct victim_set removed;
 	struct victim_set best; /* empty until there is a result */
 	struct cost best_cost;
@@ -98,8 +105,7 @@ static bool may_count_nodes(const struct search *s)
 
 static bool has_room(const struct search *s, uint32_t rank)
 {
-	return sch__free_without(s->c, NULL, &s->question->who->request->least, s->c->st->by_rank[rank],
-				 &(struct sch_amounts){0});
+	return sch__has_room_now(s->c, &s->question->who->request->least, s->c->st->by_rank[rank]);
 }
 
 /* Counts those of s->nodes that have room now, until there are ENOUGH. */
@@ -122,8 +128,6 @@ static bool suffices(struct search *s, struct victim_set set, const struct mu_bi
 	uint32_t wanted = question->who->request->least.nodes;
 	int64_t gone = 0;
 
-	if (sch__cycle_is_abandoned(s->c))
-		return false;
 	find_trial_nodes(s, set, among);
 	if (may_count_nodes(s) && mu_bits_count(&s->nodes) < wanted) {
 		s->c->steps += 1 + set.count / ITEMS_PER_STEP;
@@ -392,7 +396,7 @@ static struct victim_set candidates_in(struct search *s, enum sch_victim_order o
 static bool reduce(struct search *s, struct victim_set *set, enum sch_victim_order order)
 {
 	set->count = set->count ? shortest_prefix(s, *set) : 0;
-	if (set->count)
+	if (set->count && !s->question->takes_any)
 		narrow(s, set, keeps_order(order) ? order : SCH_BY_WORK);
 	return set->count > 0;
 }
@@ -410,7 +414,7 @@ static bool try_order(struct search *s, enum sch_victim_order order, struct sch_
 
 		if (!reduce(s, &set, order))
 			return false;
-		if (leaves_shares(s, set, attempt))
+		if (s->question->takes_any || leaves_shares(s, set, attempt))
 			return offer(s, set);
 	}
 	return false;
@@ -467,9 +471,11 @@ static void find_best(struct search *s)
 	enum sch_victim_order order = sch__victim_order(s->c->st, s->question->scope->rights.victims);
 
 	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
-	if (!try_order(s, order, NULL))
+	if (order == SCH_BY_WORK && s->list->count > MANY_CANDIDATES)
+		order = SCH_BY_NODE_WORK;
+	if (!try_order(s, order, NULL) || s->question->takes_any)
 		return;
-	if (!keeps_order(order)) {
+	if (order == SCH_BY_WORK) {
 		try_order(s, SCH_BY_AGE, NULL);
 		try_order(s, SCH_BY_NODE_WORK, NULL);
 		s->until_steps = s->c->steps + IMPROVEMENT_STEPS;
@@ -489,19 +495,18 @@ static void add_nodes_of(struct search *s, const struct sch_request *request, co
 	const struct sch_cycle *c = s->c;
 
 	mu_bits_copy(&nodes, &request->nodes);
-	if (s->question->with_room)
-		mu_bits_and(&nodes, s->question->with_room);
+	if (s->among)
+		mu_bits_and(&nodes, s->among);
 	for (uint32_t r = mu_bits_next(&nodes, 0); r != UINT32_MAX; r = mu_bits_next(&nodes, r + 1)) {
 		const struct sch_node *n = c->st->by_rank[r];
 		bool is_available = mu_bits_test(available, r);
 		struct sch_amounts free;
 
-		if (!n->usable || !(is_available || s->list->by_node[r].jobs))
+		if (!n->usable || !(is_available || c->preemptable[r].jobs))
 			continue;
-		if (request->need.blocks_guarded || sch__free_without(c, s->list, &request->least, n, &free))
+		if (request->need.blocks_guarded || sch__free_without(c, &request->least, n, &free))
 			mu_bits_set(&s->allowed, r);
-		if (is_available &&
-		    sch__free_in_room(c->st, &request->least, n, sch__overlay_see(&c->overlay, n), &free))
+		if (is_available && sch__has_room_now(c, &request->least, n))
 			mu_bits_set(&s->free, r);
 	}
 	s->c->steps += 1 + mu_bits_count(&nodes) / SCH_PASSED_PER_STEP;
@@ -629,29 +634,24 @@ static void prepare_list(struct sch_cycle *c, struct sch_victim_list *list)
 	}
 }
 
-bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret)
+/* Searches among the candidates of LIST, and on AMONG unless that is NULL. A failure leaves no victim removed. */
+static bool search_list(struct sch_cycle *c, const struct sch_victim_search *search,
+			struct sch_victim_list *list, const struct mu_bits *among, struct sch_victims *ret)
 {
-	const struct sch_preemptor *first = search->who;
-	enum sch_victim_kind kind = search->scope->rights.victims;
-	struct search s = {.c = c,
-			   .question = search,
-			   .list = sch__victim_list(c, first->job, first->request->need.part, kind)};
-	enum sch_removal removal = search->frees_limits ? SCH_FROM_NODES_AND_LIMITS : SCH_FROM_NODES;
+	struct search s = {.c = c, .question = search, .list = list, .among = among};
 	struct victim_set useful = {0};
 	struct sch_victim ***scratch[SCRATCH_ARRAYS] = {&s.removed.v, &s.best.v, &s.order, &s.trial,
 							&useful.v};
+	size_t trial = sch__journal_begin(&c->journal);
 
-	if (!s.list || sch__cycle_is_abandoned(c))
-		return false;
-	sch__cycle_line(c);
-	sch__remove_leaving(c, removal);
-	if (!s.list->scratch)
-		prepare_list(c, s.list);
+	prepare_list(c, list);
 	for (size_t i = 0; i < SCRATCH_ARRAYS; i++)
-		*scratch[i] = s.list->scratch + i * (s.list->count + 1);
+		*scratch[i] = list->scratch + i * (list->count + 1);
+	sch__count_preemptable(c, list, true);
 	find_nodes(&s);
+	sch__count_preemptable(c, list, false);
 	find_useful(&s, &useful);
-	bool found = (useful.count || sch__reclaims(kind)) && search_among(&s);
+	bool found = (useful.count || sch__reclaims(search->scope->rights.victims)) && search_among(&s);
 
 	for (uint32_t i = 0; found && i < s.best.count; i++) {
 		struct sch_victim *v = s.best.v[i];
@@ -659,17 +659,90 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 		v->is_off_claim = !sch__victim_holds_any(v, &s.used);
 		v->is_beyond_borrowed = v->reclaims && !search->scope->rights.homes;
 	}
-	if (found)
+	if (found) {
 		*ret = (struct sch_victims){
 		    mu_arena_dup(c->arena, s.best.v, (s.best.count + 1) * sizeof(void *)), s.best.count,
 		    s.gone_usec};
-	else if (search->removes_all)
-		remove_exactly(&s, useful, removal);
-	if (found)
-		SCH_OBSERVE(c, found_victims, search, s.list, &s.allowed, ret);
+		SCH_OBSERVE(c, found_victims, search, list, &s.allowed, ret);
+	} else {
+		sch__journal_rollback(&c->journal, trial);
+	}
 	mu_bits_free(&s.allowed);
 	mu_bits_free(&s.free);
 	mu_bits_free(&s.nodes);
 	mu_bits_free(&s.used);
 	return found;
+}
+
+static struct sch_victim_list *candidates_on(struct sch_cycle *c, const struct sch_victim_search *search,
+					     const struct mu_bits *nodes)
+{
+	return sch__victim_list(c, search->who->job, search->who->request->need.part,
+				search->scope->rights.victims, nodes);
+}
+
+/* Adds a node of each candidate that has licenses, unless there are enough for the job. */
+static void add_nodes_with_licenses(struct sch_cycle *c, const struct sch_victim_search *search,
+				    struct mu_bits *nodes)
+{
+	const struct sch_job *job = search->who->job;
+	const struct sch_part *part = search->who->request->need.part;
+	struct sch_view view = sch__rights_view(c->st, &search->scope->rights, job, part, NULL);
+	struct sch_victim v;
+
+	if (sch__line_licences(c->line, &view, c->now_usec, c->now_usec + search->length_usec))
+		return;
+	for (const struct sch_line_lic *held = c->line->lic; held; held = held->next, c->steps++) {
+		struct sch_job *holder =
+		    held->plan || held->from_usec ? NULL : sch__het_leader(c->st, held->job);
+
+		if (holder && sch__find_candidate(c, job, part, search->scope->rights.victims, holder, &v) &&
+		    v.held_count)
+			mu_bits_set(nodes, v.held->rank);
+	}
+}
+
+/* Tries the jobs on the COUNT cheapest nodes, and after each failure on more. */
+static bool search_cheapest_nodes(struct sch_cycle *c, const struct sch_victim_search *search, uint32_t count,
+				  struct sch_victims *ret)
+{
+	MU_CLEANUP(sch__ranking_done) struct sch_node_ranking ranking;
+	MU_CLEANUP(mu_bits_free) struct mu_bits among = {0};
+
+	sch__ranking_init(c, search, &ranking);
+	if (search->also_on)
+		mu_bits_or(&ranking.taken, search->also_on);
+	if (search->frees_limits && sch__rare(search->who->job)->licenses)
+		add_nodes_with_licenses(c, search, &ranking.taken);
+	for (bool has_more = true; has_more; count *= GROWTH) {
+		has_more = sch__ranking_take(&ranking, count);
+		struct sch_victim_list *list = candidates_on(c, search, &ranking.taken);
+
+		mu_bits_copy(&among, &ranking.taken);
+		mu_bits_or(&among, &ranking.without_victims);
+		for (uint32_t i = 0; i < list->count; i++)
+			sch__victim_nodes(&list->v[i], &among);
+		mu_bits_and(&among, search->with_room);
+		if (search_list(c, search, list, &among, ret))
+			return true;
+	}
+	return false;
+}
+
+bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret)
+{
+	const struct sch_request *request = search->who->request;
+	uint32_t first_count = SPARE_NODES + request->least.nodes + request->least.nodes / 2;
+
+	if (!sch__may_have_victims(c, search->who->job, request->need.part, search->scope->rights.victims))
+		return false;
+	sch__cycle_line(c);
+	sch__remove_leaving(c, search->frees_limits ? SCH_FROM_NODES_AND_LIMITS : SCH_FROM_NODES);
+	if (search->with_room && c->st->node_count > first_count) {
+		if (search_cheapest_nodes(c, search, first_count, ret))
+			return true;
+		if (!search->needs_jobs_elsewhere)
+			return false;
+	}
+	return search_list(c, search, candidates_on(c, search, NULL), search->with_room, ret);
 }

@@ -6,6 +6,8 @@
  * victims that are not needed, the most costly first. Then it tries to do without each victim of the best result. With
  * youngest_first or strict_order, PreemptType has only one order, and no second try.
  *
+ * On all but the smallest clusters, the candidates are first those on a few of the cheapest nodes (victim_nodes.h).
+ *
  * With quotas, a result has no job that is safe on another account's homes (sch__may_take). */
 #ifndef SCHED_BACKFILL_VICTIMS_H
 #define SCHED_BACKFILL_VICTIMS_H
@@ -29,7 +31,9 @@ struct sch_victim_search {
 	bool (*fits)(void *arg, const struct mu_bits *nodes, int64_t wait_usec, struct mu_bits *ret_used);
 	void *arg;
 	const struct mu_bits *with_room; /* victims can make room on no other nodes; NULL: not known */
-	bool removes_all;		 /* a failure leaves all jobs removed that could have helped */
+	const struct mu_bits *also_on;	 /* further nodes whose jobs may help; may be NULL */
+	bool takes_any;			 /* the first victims that suffice will do, however many they are */
+	bool needs_jobs_elsewhere;	 /* so may any job, by the limits that it holds */
 };
 
 /* The order with which a search begins. */

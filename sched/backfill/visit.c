@@ -11,15 +11,14 @@
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/qos_move.h"
-#include "sched/backfill/shortcut_failures.h"
-#include "sched/backfill/shortcut_totals.h"
-#include "sched/backfill/victims.h"
+#include "sched/backfill/victim_nodes.h"
 #include "sched/backfill/waiting.h"
 #include "sched/state/held_nodes.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/array.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
+#include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 
 /* Where more jobs resume at once, the rest go at the head of the queue. */
@@ -37,6 +36,7 @@ struct visit {
 	uint32_t picks;	   /* of the last trial for preemption */
 	bool is_refused;   /* a limit has kept it from preempting */
 	bool frees_limits; /* as in sch_victim_search */
+	bool is_trial;	   /* it stands for its class, and only asks whether it has victims */
 	bool is_shortened; /* it looks for victims with its --time-min */
 };
 
@@ -219,55 +219,88 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 	return v->picks > 0;
 }
 
-/* Narrows SEARCH to the nodes that could be the job's homes, which it stores in NODES. False if they are too few. Other victims
- * than borrowers give up homes of their own, so that any node may become one. */
-static bool narrow_to_homes(const struct visit *v, struct sch_victim_search *search, struct mu_bits *nodes)
+/* A job that may also end safe jobs of its own account can have other nodes in place of the homes that those give up. POSSIBLE are
+ * the nodes of ROOM that could be its homes as things are. */
+static bool find_victims_beyond_homes(const struct visit *v, struct sch_victim_search search,
+				      const struct mu_bits *room, const struct mu_bits *possible,
+				      struct sch_victims *ret)
 {
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits unusable = {0};
+	struct sch_cycle *c = v->c;
+	const struct sch_quota_holder *holder = v->scope->rights.homes;
+	const struct mu_bits *homes = &c->ledger->homes->of[holder->index].nodes;
+	uint32_t needed = v->p.request->least.nodes;
+
+	mu_bits_copy(&nodes, &v->p.request->nodes);
+	mu_bits_and(&nodes, &c->st->usable);
+	mu_bits_copy(&unusable, homes);
+	mu_bits_andnot(&unusable, &nodes);
+	if (needed == 1 && !mu_bits_count(&unusable)) /* It fits on any home that it can empty. */
+		return false;
+	mu_bits_copy(&nodes, room);
+	mu_bits_andnot(&nodes, homes);
+	mu_bits_or(&nodes, possible);
+	search.with_room = &nodes;
+	search.also_on = &unusable;
+	return sch__homes_among(c, holder, &nodes) + mu_bits_count(&unusable) >= needed &&
+	       sch__victims_find(c, &search, ret);
+}
+
+/* Searches on the nodes of ROOM that could be the job's homes. */
+static bool find_victims_on_homes(const struct visit *v, struct sch_victim_search search,
+				  const struct mu_bits *room, struct sch_victims *ret)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_cycle *c = v->c;
 	const struct sch_rights *rights = &v->scope->rights;
 	struct sch_home_search homes = {rights->homes, v->p.job, v->p.request,
-					.end_usec = v->c->now_usec + search->length_usec};
+					.end_usec = c->now_usec + search.length_usec};
 
-	if (!rights->homes || rights->victims != SCH_BORROWING_JOBS || v->c->has_idle_victims ||
-	    v->p.request->need.blocks_guarded)
+	sch__possible_homes(c, &homes, &nodes);
+	mu_bits_and(&nodes, room);
+	search.with_room = &nodes;
+	if (sch__homes_among(c, rights->homes, &nodes) >= v->p.request->least.nodes &&
+	    sch__victims_find(c, &search, ret))
 		return true;
-	sch__possible_homes(v->c, &homes, nodes);
-	if (search->with_room)
-		mu_bits_and(nodes, search->with_room);
-	search->with_room = nodes;
-	return mu_bits_count(nodes) >= v->p.request->least.nodes;
+	return rights->victims == SCH_BORROWING_AND_LOWER_JOBS &&
+	       find_victims_beyond_homes(v, search, room, &nodes, ret);
 }
 
 /* Finds victims for one more task, beside the claims that the job has, and its place without them. Takes nothing. */
 static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims *ret)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits homes = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits room = {0};
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
 	const struct sch_rights *rights = &v->scope->rights;
 	struct sch_preemptor who = {job, v->p.request};
-	struct sch_victim_search search = {
-	    &who, 1, v->scope, length_of(v), frees_limits, fits_without_victims, .arg = v};
+	struct sch_victim_search search = {&who,    1, v->scope, length_of(v), .fits = fits_without_victims,
+					   .arg = v};
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
-	bool is_plain =
-	    v->scope->nodes == &c->available && !is_due(v) && !rights->takes_held_nodes && !rights->homes;
+	/* Where a job has a block to itself, victims on the nodes without room may help, too. */
+	bool knows_room = !who.request->need.blocks_guarded;
 
-	v->frees_limits = frees_limits;
-	if ((plans.claims && plans.part != v->q->part) ||
-	    (is_plain && sch__preemption_has_failed(c, job, rights, who.request, search.length_usec)))
+	if (plans.claims && plans.part != v->q->part)
 		return false;
-	search.with_room = sch__room_without(c, v->q, job, rights->victims, who.request);
-	search.removes_all = is_plain && sch__takes_shortcuts(c->st);
+	if (!sch__nodes_without_victims(c, job, who.request, rights->victims, &room))
+		return false;
+	search.with_room = knows_room ? &room : NULL;
+	search.takes_any = v->is_trial;
+	search.needs_jobs_elsewhere = frees_limits;
+	search.frees_limits = frees_limits || rights->victims == SCH_BORROWING_AND_LOWER_JOBS ||
+			      (sch__reclaims(rights->victims) && sch__rare(job)->licenses);
+	v->frees_limits = search.frees_limits;
 	size_t trial = sch__begin_trial_for(c, job, false);
-	bool found = narrow_to_homes(v, &search, &homes) && sch__victims_find(c, &search, ret);
+	bool found = rights->homes && knows_room && !c->has_idle_victims
+			 ? find_victims_on_homes(v, search, &room, ret)
+			 : sch__victims_find(c, &search, ret);
 	struct sch_scope later = *v->scope;
 
-	if (found) {
+	if (found && !v->is_trial) {
 		later.wait_usec = ret->gone_usec ? ret->gone_usec - c->now_usec : 0;
 		sch__hide_reserved(c, NULL, c->now_usec + later.wait_usec + search.length_usec);
 		v->is_refused = sch__place_on_picks(c, &later, &v->p, v->picks) != SCH_FITS;
-	} else if (search.removes_all) {
-		sch__note_failed_preemption(c, job, rights, who.request, search.with_room,
-					    search.length_usec);
 	}
 	sch__journal_rollback(&c->journal, trial);
 	return found && !v->is_refused;
@@ -297,7 +330,9 @@ static bool starts_in_later_partition(struct visit *v)
 		const struct sch_part *part = sch__part(c->st, job->shape->part[i]->text);
 		struct sch_queue *q = part && part != v->q->part ? sch__queue_of(c, part) : NULL;
 
-		if (q && q->head && q->tier == c->at.tier && q->head_key == c->at.key &&
+		if (!q || q->tier != c->at.tier || sch__queue_key_in(c->st, job, part) != c->at.key)
+			continue;
+		if (sch__queue_gives_turns(c, q) && !sch__cycle_has_passed(c, q, job) &&
 		    start_in_scope(c, q, v->scope, job))
 			return true;
 	}
@@ -309,16 +344,16 @@ static bool may_preempt_lower_jobs(const struct visit *v)
 	struct sch_cycle *c = v->c;
 	const struct sch_request *request = v->p.request;
 
-	if (v->p.resv || !v->scope->rights.victims ||
-	    !sch__may_preempt(c, v->q, v->p.job, SCH_LOWER_JOBS, &request->least))
+	if (v->p.resv || !sch__may_have_victims(c, v->p.job, v->q->part, v->scope->rights.victims))
 		return false;
 	return c->st->config.backfill || !(v->q->blocked || mu_bits_intersects(&request->nodes, &c->awaited));
 }
 
 static bool find_lower_victims(struct visit *v, struct sch_victims *ret)
 {
-	return find_victims(v, false, ret) && (!ret->gone_usec || v->c->has_idle_victims ||
-					       sch__preempts_in(v->c->st, v->p.job, v->q->part));
+	if (!find_victims(v, false, ret))
+		return false;
+	return !ret->gone_usec || v->c->has_idle_victims || sch__preempts_in(v->c->st, v->p.job, v->q->part);
 }
 
 /* By PreemptType. True if the job has started, as when its victims are suspended. Otherwise it may have new claims. */
@@ -342,19 +377,27 @@ static bool preempt(struct visit *v)
 	return last == SCH_STARTED;
 }
 
+static bool needs_more_than_nodes(const struct visit *v, enum sch_outcome outcome)
+{
+	if (outcome == SCH_FITS || sch__rare(v->p.job)->resv_want)
+		return false;
+	return v->obstacle || outcome == SCH_OVER_LIMIT || v->p.reason == REASON_Licenses;
+}
+
+static bool may_get_idle_limits(const struct visit *v)
+{
+	return sch__idle_jobs_may_hold(v->c, v->p.job, v->q->part, v->obstacle);
+}
+
 /* Unlike the victims of PreemptType, an idle job also gives way for the limits, quotas and licenses that it holds. */
 static void claim_limits_of_idle_jobs(const struct visit *waiting, enum sch_outcome outcome)
 {
 	struct sch_cycle *c = waiting->c;
 	const struct sch_job *job = waiting->p.job;
-	bool needs_more_than_nodes =
-	    waiting->obstacle || outcome == SCH_OVER_LIMIT || waiting->p.reason == REASON_Licenses;
 
-	if (!c->has_idle_victims || outcome == SCH_FITS || !needs_more_than_nodes ||
-	    sch__rare(job)->resv_want)
+	if (!c->has_idle_victims || !needs_more_than_nodes(waiting, outcome))
 		return;
-	if (sch__cycle_plans(c, job).claims || !has_job_id(c, job) ||
-	    !sch__idle_jobs_may_hold(c, job, waiting->q->part, waiting->obstacle))
+	if (sch__cycle_plans(c, job).claims || !has_job_id(c, job) || !may_get_idle_limits(waiting))
 		return;
 	struct sch_scope scope = *waiting->scope;
 	struct visit v = {
@@ -383,9 +426,7 @@ static bool find_victims_for_quota(struct visit *v, struct sch_victims *ret)
 	v->p.request = sch__scope_request(c, v->scope, job, v->q->part);
 	if (v->p.request->reason || !has_job_id(c, job) || is_barred)
 		return false;
-	if (!sch__may_preempt(c, v->q, job, rights->victims, &v->p.request->least))
-		return false;
-	bool frees_limits = v->obstacle || sch__needs_more_than_nodes(rights, job);
+	bool frees_limits = v->obstacle && !sch__is_quota_reason(v->obstacle);
 
 	if (find_victims(v, frees_limits, ret))
 		return true;
@@ -401,8 +442,12 @@ static bool find_borrowers(struct visit *v, struct sch_victims *ret)
 {
 	if (find_victims_for_quota(v, ret))
 		return true;
-	struct visit shorter = {
-	    .c = v->c, .q = v->q, .scope = v->scope, .p.job = v->p.job, .is_shortened = true};
+	struct visit shorter = {.c = v->c,
+				.q = v->q,
+				.scope = v->scope,
+				.p.job = v->p.job,
+				.is_trial = v->is_trial,
+				.is_shortened = true};
 
 	if (length_of(&shorter) == length_of(v) || !find_victims_for_quota(&shorter, ret))
 		return false;
@@ -416,10 +461,8 @@ bool sch__serve_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct s
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_scope scope = {*rights, .nodes = sch__nodes_open_to(c, job, &nodes)};
 
-	if (job->het_count)
-		return start_in_scope(c, q, &scope, job);
 	c->steps += STEPS_PER_VISIT;
-	return sch__may_start_within_quota(c, q, job) && start_in_scope(c, q, &scope, job);
+	return start_in_scope(c, q, &scope, job);
 }
 
 bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rights *rights,
@@ -491,11 +534,44 @@ struct sch_preview sch__preview_start(struct sch_cycle *c, struct sch_queue *q,
 
 /* ---- a job that does not start ---- */
 
-/* The job neither gets nor keeps nodes in this cycle. */
-static void hold(struct visit *v, uint32_t reason, const char *detail)
+static const char *reserved_text(const struct visit *v)
 {
-	sch__cycle_reason(v->c, v->q, v->p.job, reason, detail);
-	sch__drop_plans(v->c, v->q, v->p.job);
+	return sch__reserved_text(v->c, v->p.request, v->p.resv, length_of(v));
+}
+
+static bool waits_behind(const struct visit *v, enum sch_outcome outcome)
+{
+	bool has_own_gpus = sch__resv_confines_gpus(v->c->st, v->p.resv);
+
+	return outcome == SCH_DEFERS || (!has_own_gpus && sch__waits_behind(v->c, v->p.request));
+}
+
+/* Why the job waits after an OUTCOME other than SCH_FITS, if it preempts nobody. */
+static struct sch_reason reason_after(const struct visit *v, enum sch_outcome outcome)
+{
+	if (v->obstacle)
+		return (struct sch_reason){.code = outcome == SCH_OVER_LIMIT ? v->p.reason : v->obstacle};
+	if (!has_job_id(v->c, v->p.job))
+		return (struct sch_reason){REASON_JobArrayTaskLimit, "all job ids are used"};
+	if (v->p.request->reason)
+		return (struct sch_reason){v->p.request->reason, v->p.request->detail};
+	if (outcome != SCH_NO_ROOM && outcome != SCH_DEFERS)
+		return (struct sch_reason){.code = v->p.reason};
+	const char *reserved = outcome == SCH_NO_ROOM ? reserved_text(v) : NULL;
+
+	if (reserved && v->p.resv)
+		return (struct sch_reason){.code = REASON_Reservation};
+	if (reserved)
+		return (struct sch_reason){REASON_ReqNodeNotAvail, reserved};
+	return (struct sch_reason){.code = waits_behind(v, outcome) ? REASON_Priority : REASON_Resources};
+}
+
+/* Whether a job that has no obstacle is planned while it waits for REASON. Otherwise it neither gets nor keeps nodes. */
+static bool is_planned_with(const struct visit *v, uint32_t reason)
+{
+	if (v->p.request->reason)
+		return false;
+	return sch__is_about_nodes(reason) || reason == REASON_Licenses || reason == REASON_ReqNodeNotAvail;
 }
 
 static void plan(struct visit *v, int64_t from_usec, enum sch_occasion occasion)
@@ -516,8 +592,7 @@ static void wait_for_nodes(struct visit *v, enum sch_outcome outcome)
 {
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
-	bool has_own_gpus = sch__resv_confines_gpus(c->st, v->p.resv);
-	bool behind = outcome == SCH_DEFERS || (!has_own_gpus && sch__waits_behind(c, v->p.request));
+	bool behind = waits_behind(v, outcome);
 
 	sch__cycle_reason(c, v->q, job, behind ? REASON_Priority : REASON_Resources, NULL);
 	if (outcome == SCH_DEFERS || (v->is_refused && v->p.allowed_usec == INT64_MAX))
@@ -529,7 +604,6 @@ static void wait_for_nodes(struct visit *v, enum sch_outcome outcome)
 	else
 		sch__drop_plans(c, v->q, job);
 	sch__wait_for_nodes(c, job, v->p.request, v->p.resv);
-	v->q->waiting++;
 }
 
 static bool keeps_plans_at_obstacle(const struct visit *v)
@@ -545,13 +619,12 @@ static bool keeps_plans_at_obstacle(const struct visit *v)
 	return !sch__rare(v->p.job)->resv_want && sch__is_planned_at_limit(c, v->q, v->p.job, v->obstacle);
 }
 
-static void wait_at_obstacle(struct visit *v, enum sch_outcome outcome)
+static void wait_at_obstacle(struct visit *v)
 {
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
 	bool is_planned = keeps_plans_at_obstacle(v);
 
-	sch__cycle_reason(c, v->q, job, outcome == SCH_OVER_LIMIT ? v->p.reason : v->obstacle, NULL);
 	v->p.request = is_planned ? sch__cycle_request(c, job, v->q->part) : NULL;
 	v->p.resv = NULL;
 	if (is_planned && !v->p.request->reason)
@@ -559,20 +632,23 @@ static void wait_at_obstacle(struct visit *v, enum sch_outcome outcome)
 	else
 		sch__drop_plans(c, v->q, job);
 	sch__wait_for_limit(c, v->q, job, v->obstacle);
-	if (!limits_nodes(v->obstacle) && !sch__cycle_plans(c, job).claims)
-		sch__note_obstacle(c, v->q, job, v->obstacle);
 }
 
 /* True if the job starts after all. */
-static bool find_room(struct visit *v)
+static bool wait_or_preempt(struct visit *v, enum sch_outcome outcome)
 {
-	const char *reserved = sch__reserved_text(v->c, v->p.request, v->p.resv, length_of(v));
+	struct sch_reason reason = reason_after(v, outcome);
 
-	if (reserved && v->p.resv) {
-		hold(v, REASON_Reservation, NULL);
-	} else if (reserved) {
-		sch__cycle_reason(v->c, v->q, v->p.job, REASON_ReqNodeNotAvail, reserved);
-		plan(v, 0, SCH_WAITS_FOR_NODES);
+	if (v->obstacle || !sch__is_about_nodes(reason.code)) {
+		sch__cycle_reason(v->c, v->q, v->p.job, reason.code, reason.detail);
+		if (v->obstacle)
+			wait_at_obstacle(v);
+		else if (is_planned_with(v, reason.code))
+			plan(v, 0, SCH_WAITS_FOR_NODES);
+		else
+			sch__drop_plans(v->c, v->q, v->p.job);
+	} else if (outcome == SCH_DEFERS) {
+		wait_for_nodes(v, outcome);
 	} else if (preempt(v)) {
 		return true;
 	} else if (!v->c->has_victims_left) {
@@ -580,6 +656,131 @@ static bool find_room(struct visit *v)
 		wait_for_nodes(v, SCH_NO_ROOM);
 	}
 	return false;
+}
+
+/* ---- trials for classes of jobs ---- */
+
+bool sch__is_hindered(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	if (sch__cycle_obstacle(c, job, q->part))
+		return true;
+	const struct sch_request *request = sch__cycle_request(c, job, q->part);
+
+	return request->reason ||
+	       sch__reserved_text(c, request, NULL, sch__length(sch__job_limit_in(job, q->part)));
+}
+
+static enum sch_prospect prospect_after(const struct visit *v, enum sch_outcome outcome)
+{
+	if (outcome == SCH_FITS)
+		return SCH_MAY_START;
+	if (outcome == SCH_OVER_LIMIT || outcome == SCH_DEFERS || v->is_refused || limits_nodes(v->obstacle))
+		return SCH_BARRED_ON_ITS_NODES;
+	return outcome == SCH_NO_ROOM ? SCH_LACKS_ROOM : SCH_BARRED;
+}
+
+static struct sch_outlook foresee_turn(struct visit *v, bool is_least)
+{
+	struct sch_cycle *c = v->c;
+	enum sch_outcome outcome = place(v);
+	struct sch_outlook outlook = {.prospect = SCH_MAY_START};
+	struct sch_victims victims;
+
+	if (outcome == SCH_FITS ||
+	    (c->has_idle_victims && needs_more_than_nodes(v, outcome) && may_get_idle_limits(v)))
+		return outlook;
+	outlook.reason = reason_after(v, outcome);
+	if (v->obstacle && sch__is_planned_at_limit(c, v->q, v->p.job, v->obstacle))
+		return outlook;
+	bool may_preempt = is_least && outcome == SCH_NO_ROOM && sch__is_about_nodes(outlook.reason.code);
+
+	if (may_preempt && may_preempt_lower_jobs(v) && find_lower_victims(v, &victims))
+		return outlook;
+	outlook.prospect = prospect_after(v, outcome);
+	outlook.wants_plan = !v->obstacle && is_planned_with(v, outlook.reason.code);
+	if (outlook.wants_plan && outlook.prospect == SCH_BARRED_ON_ITS_NODES)
+		outlook.gets_plan = true; /* It searches in other ways. */
+	else if (outlook.wants_plan && is_least)
+		outlook.gets_plan = sch__would_get_plan(c, v->q, v->p.job, v->p.request, v->p.resv);
+	return outlook;
+}
+
+/* Whether JOB has come into the queue with its reason, or waits for nodes. */
+static bool has_no_own_obstacle(const struct sch_job *job)
+{
+	switch (job->reason) {
+	case REASON_None:
+	case REASON_Priority:
+	case REASON_Resources:
+	case REASON_ReservationDeleted:
+	case REASON_PartitionDown:
+	case REASON_PartitionInactive:
+	case REASON_BeginTime:
+	case REASON_JobHeldUser:
+	case REASON_JobHeldAdmin:
+	case REASON_launch_failed_requeued_held:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* Behind a job that has stopped its partition, a job waits for Priority, unless it has an obstacle from an earlier turn. */
+static struct sch_reason reason_without_turn(struct visit *v)
+{
+	const struct sch_job *job = v->p.job;
+
+	if (!sch__queue_is_open(v->q))
+		return (struct sch_reason){.code = v->q->part->state == SCH_PART_DOWN
+						       ? REASON_PartitionDown
+						       : REASON_PartitionInactive};
+	if (has_no_own_obstacle(job))
+		return (struct sch_reason){.code = REASON_Priority};
+	if (job->het_count)
+		return (struct sch_reason){job->reason, sch__text(job->reason_detail)};
+	enum sch_outcome outcome = place(v);
+	struct sch_reason reason = {.code = REASON_Priority};
+
+	if (outcome != SCH_FITS)
+		reason = reason_after(v, outcome);
+	return sch__is_about_nodes(reason.code) ? (struct sch_reason){.code = REASON_Priority} : reason;
+}
+
+struct sch_outlook sch__foresee_visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+				      bool is_least)
+{
+	struct sch_scope scope = {sch__job_rights(c->st, c->ledger, job, q->part), .nodes = &c->available};
+	struct visit v = {.c = c, .q = q, .scope = &scope, .p.job = job, .is_trial = true};
+	struct sch_observer *observer = c->observer;
+	struct sch_outlook outlook = {.prospect = SCH_BARRED};
+
+	c->steps += STEPS_PER_VISIT;
+	c->observer = NULL; /* It is told of real jobs only. */
+	if (sch__queue_gives_turns(c, q))
+		outlook = foresee_turn(&v, is_least);
+	else
+		outlook.reason = reason_without_turn(&v);
+	c->observer = observer;
+	return outlook;
+}
+
+enum sch_prospect sch__foresee_service(struct sch_cycle *c, struct sch_queue *q,
+				       const struct sch_rights *rights, const struct sch_job *job)
+{
+	struct sch_scope scope = {*rights, .nodes = &c->available};
+	struct visit v = {.c = c, .q = q, .scope = &scope, .p.job = job, .is_trial = true};
+	struct sch_observer *observer = c->observer;
+	struct sch_victims victims;
+
+	c->steps += STEPS_PER_VISIT;
+	c->observer = NULL;
+	enum sch_outcome outcome = place(&v);
+	bool may_start = outcome == SCH_FITS || find_borrowers(&v, &victims);
+
+	c->observer = observer;
+	if (may_start)
+		return SCH_MAY_START;
+	return !v.obstacle && v.p.reason == REASON_Licenses ? SCH_LACKS_ROOM : prospect_after(&v, outcome);
 }
 
 /* ---- in the order of the queue ---- */
@@ -619,30 +820,27 @@ static bool visit_task(struct sch_cycle *c, struct sch_queue *q, const struct sc
 		wait_for_nodes(v, SCH_NO_ROOM);
 		return false;
 	}
-	if (outcome == SCH_FITS && !c->awaits_plans_ahead) {
-		start(v);
-		return true;
-	}
-	if (outcome == SCH_FITS) {
+	if (outcome != SCH_FITS)
+		return wait_or_preempt(v, outcome);
+	if (c->awaits_plans_ahead) {
 		sch__cycle_reason(c, q, job, REASON_Priority, NULL);
 		sch__pass_plans(c, q, job);
-	} else if (v->obstacle) {
-		wait_at_obstacle(v, outcome);
-	} else if (!has_job_id(c, job)) {
-		hold(v, REASON_JobArrayTaskLimit, "all job ids are used");
-	} else if (v->p.request->reason) {
-		hold(v, v->p.request->reason, v->p.request->detail);
-	} else if (outcome == SCH_NO_ROOM) {
-		return find_room(v);
-	} else if (outcome == SCH_DEFERS) {
-		wait_for_nodes(v, outcome);
-	} else if (v->p.reason == REASON_Licenses) {
-		sch__cycle_reason(c, q, job, REASON_Licenses, NULL);
-		plan(v, 0, SCH_WAITS_FOR_NODES);
-	} else {
-		hold(v, v->p.reason, NULL);
+		return false;
 	}
-	return false;
+	start(v);
+	return true;
+}
+
+/* Without backfill only the first job has a plan, and this one was overtaken. */
+static void pass_without_turn(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	if (sch__first_part(c->st, job) != q->part)
+		return;
+	struct sch_reason reason = sch__foresee_visit(c, q, job, false).reason;
+
+	sch__cycle_reason(c, q, job, reason.code, reason.detail);
+	if (reason.code != job->reason && !sch__cycle_plans(c, job).claims)
+		sch__drop_plans(c, q, job);
 }
 
 bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
@@ -651,6 +849,10 @@ bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *
 
 	if (sch__all_started(c, job))
 		return true;
+	if (!sch__queue_gives_turns(c, q)) {
+		pass_without_turn(c, q, job);
+		return true;
+	}
 	if (sch__cycle_withholds(c, job)) {
 		c->steps++;
 		sch__pass_plans(c, q, job);

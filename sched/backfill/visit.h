@@ -28,6 +28,38 @@ bool sch__reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_rig
 struct sch_preview sch__preview_start(struct sch_cycle *c, struct sch_queue *q,
 				      const struct sch_rights *rights, const struct sch_job *job);
 
+/* ---- trials for classes of jobs; see witness.h ---- */
+
+struct sch_reason {
+	uint32_t code;
+	const char *detail; /* may be NULL */
+};
+
+enum sch_prospect {
+	SCH_MAY_START,
+	SCH_LACKS_ROOM, /* even with all victims that it may take */
+	SCH_BARRED,	/* by a limit, a reservation, licenses or its partition, whatever nodes are free */
+	SCH_BARRED_ON_ITS_NODES /* on those that it has found; another job may find others */
+};
+
+struct sch_outlook {
+	enum sch_prospect prospect;
+	struct sch_reason reason;
+	bool wants_plan, gets_plan;
+};
+
+/* What a visit would find for JOB, which has no plan and is not heterogeneous. Takes nothing. It looks for victims and
+ * a plan only if JOB IS_LEAST of its class. */
+struct sch_outlook sch__foresee_visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+				      bool is_least);
+/* The same for sch__serve_if_fits and sch__reclaim. Licenses count as room, since they are reclaimed too. */
+enum sch_prospect sch__foresee_service(struct sch_cycle *c, struct sch_queue *q,
+				       const struct sch_rights *rights, const struct sch_job *job);
+/* Whether a limit, its partition or reservations keep JOB, which names neither a reservation nor licenses, from starting. */
+bool sch__is_hindered(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job);
+
+/* ---- promises ---- */
+
 /* Starts the jobs that resume after a fault, where they fit. */
 void sch__start_expedited_jobs(struct sch_cycle *c);
 /* Likewise the jobs for which others were preempted. */

@@ -9,8 +9,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 
-/* Jobs that wait for something other than nodes are looked through for so many times the depth of plans. */
-enum { DEPTH_FACTOR = 4, JOBS_PER_STEP = 4 };
+enum { JOBS_PER_STEP = 4 };
 
 static bool names_nodes(const struct sch_request *request)
 {
@@ -75,11 +74,6 @@ void sch__wait_for_limit(struct sch_cycle *c, struct sch_queue *q, const struct 
 
 /* ---- from the rows ---- */
 
-static bool is_about_nodes(uint32_t reason)
-{
-	return reason == REASON_Resources || reason == REASON_Priority;
-}
-
 /* The row has the reason of the first partition. In another one, it is worked out while that matters. */
 static uint32_t recalled_reason(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
 {
@@ -108,25 +102,36 @@ static void recall_nodes(struct sch_cycle *c, const struct sch_queue *q, const s
 	}
 }
 
-void sch__recall_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+void sch__pass_waiting_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			   uint32_t reason)
 {
-	uint32_t reason = recalled_reason(c, q, job);
-
 	if (job->plan_start_usec)
 		sch__pass_plans(c, q, job);
-	if (is_about_nodes(reason)) {
+	if (sch__is_about_nodes(reason))
 		recall_nodes(c, q, job);
-		q->waiting++;
-	} else {
+	else
 		sch__wait_for_limit(c, q, job, reason);
-	}
 }
 
-bool sch__queue_is_deep(const struct sch_cycle *c, const struct sch_queue *q)
+/* Passes the head of WALK, and with it its class if the rows have their reason in Q. Those would change nothing more. */
+static void advance(const struct sch_cycle *c, const struct sch_queue *q, struct sch_class_walk *walk)
 {
-	uint32_t depth = sch__plan_depth(c->st);
+	if (!walk->turn || walk->head->plan_start_usec ||
+	    (sch__first_part(c->st, walk->head) != q->part && !q->blocked)) {
+		sch__walk_advance(walk);
+		return;
+	}
+	walk->turn->waits_for_limit = false;
+	sch__walk_skip_class(walk);
+}
 
-	return q->passed >= SCH_FULL_VISITS && (q->waiting >= depth || q->passed / DEPTH_FACTOR >= depth);
+void sch__recall_head(struct sch_cycle *c, struct sch_queue *q)
+{
+	uint32_t reason = recalled_reason(c, q, q->walk.head);
+
+	if (sch__queue_is_open(q))
+		sch__pass_waiting_job(c, q, q->walk.head, reason);
+	advance(c, q, &q->walk);
 }
 
 static void recall_blocked(struct sch_cycle *c)
@@ -151,24 +156,21 @@ static void recall_blocked(struct sch_cycle *c)
 	await(c, &c->named);
 }
 
-/* Counts the jobs of Q that earlier slices have passed, and finds those among them that wait for a limit. */
+/* Finds the jobs that wait for a limit among those of Q that earlier slices have passed. */
 static void recall_passed(struct sch_cycle *c, struct sch_queue *q)
 {
-	struct mu_map_walk walk;
-	uint64_t key = 0;
+	MU_CLEANUP(sch__walk_done) struct sch_class_walk walk = {0};
+	uint64_t looks = 0;
 
-	mu_map_walk_from_u64(&walk, &q->part->queue, 0);
-	for (const struct sch_job *job;
-	     !sch__queue_is_deep(c, q) && (job = mu_map_walk_next_u64(&walk, &key)) && key <= q->seen_key;
-	     q->passed++) {
-		uint32_t reason = recalled_reason(c, q, job);
+	for (sch__walk_open(&walk, q->part, 0, c->arena); walk.head && walk.head_key <= q->seen_key;
+	     looks++) {
+		uint32_t reason = recalled_reason(c, q, walk.head);
 
-		if (is_about_nodes(reason))
-			q->waiting++;
-		else
-			sch__wait_for_limit(c, q, job, reason);
+		if (!sch__is_about_nodes(reason))
+			sch__wait_for_limit(c, q, walk.head, reason);
+		advance(c, q, &walk);
 	}
-	c->steps += q->passed / JOBS_PER_STEP;
+	c->steps += looks / JOBS_PER_STEP;
 }
 
 void sch__recall_slices(struct sch_cycle *c)
@@ -176,6 +178,6 @@ void sch__recall_slices(struct sch_cycle *c)
 	recall_blocked(c);
 	sch__plan_bounds_catch_up(c);
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
-		if (sch__queue_is_open(q) && c->st->config.backfill)
+		if (sch__queue_is_open(q) && c->st->config.backfill && sch__has_limit_stop(c->st))
 			recall_passed(c, q);
 }

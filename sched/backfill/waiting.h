@@ -17,11 +17,17 @@ void sch__wait_for_nodes(struct sch_cycle *c, const struct sch_job *job, const s
 void sch__wait_for_limit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 			 uint32_t reason);
 
-/* Passes the head of Q without examining it: its row has what the last cycle found. */
-void sch__recall_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
+static inline bool sch__is_about_nodes(uint32_t reason)
+{
+	return reason == REASON_Resources || reason == REASON_Priority;
+}
+
+/* Does for the jobs behind JOB what its visit would, which would leave it waiting in Q for REASON. */
+void sch__pass_waiting_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			   uint32_t reason);
+/* The same for the head of Q, whose row has what the last cycle found. Advances the walk, past its class if that may sleep. */
+void sch__recall_head(struct sch_cycle *c, struct sch_queue *q);
 /* Restores what earlier slices of this cycle knew of the jobs before c->at. */
 void sch__recall_slices(struct sch_cycle *c);
-/* True once the jobs that Q has passed are so many that further ones change nothing for the jobs behind them. */
-bool sch__queue_is_deep(const struct sch_cycle *c, const struct sch_queue *q);
 
 #endif

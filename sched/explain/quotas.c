@@ -10,6 +10,7 @@
 #include "sched/backfill/setup.h"
 #include "sched/policy/borrowing.h"
 #include "sched/policy/homes.h"
+#include "sched/policy/homes_open.h"
 #include "sched/quota_report.h"
 #include "sched/state/account.h"
 #include "sched/state/demand.h"
@@ -62,7 +63,7 @@ static Mu__QuotaUse *describe_use(struct sch_ledger *ledger, const struct sch_qu
 	use.quota = item->quota;
 	use.effective = entry->quota;
 	use.used = entry->used;
-	use.safe = entry->safe;
+	use.safe = sch__ledger_row(ledger, ledger->safe, holder)[t];
 	use.kept = entry->kept;
 	use.has_borrow_limit = item->borrow_limit >= 0;
 	use.borrow_limit = item->borrow_limit;
@@ -196,12 +197,14 @@ static Mu__Obstacle *add_full_quota(const struct refusal *r, const struct sch_qu
 	Mu__Obstacle *row = add_obstacle(r, t, 2, never && r->obstacles->job->shape->part_count == 1);
 	struct mu_map users = {0};
 	const struct sch_homes *homes = r->ledger->homes;
+	struct mu_map_walk walk;
+	uint64_t id = 0;
 
 	row->quota[row->n_quota++] = describe_use(r->ledger, holder, t);
 	if (holder->guarantees && !is_account(holder)) /* What its account has not handed down. */
 		row->quota[row->n_quota++] = describe_use(r->ledger, holder->parent, t);
-	for (const struct sch_tenant *other = homes->run; !never && other < homes->run + homes->run_count;
-	     other++) {
+	mu_map_walk_from_u64(&walk, &homes->cache->runs, 0);
+	for (const struct sch_tenant *other; !never && (other = mu_map_walk_next_u64(&walk, &id));) {
 		bool is_on_such_node =
 		    other->count && sch__has_tres(homes->size_of[other->place->node->rank]->tres, t);
 		bool counts =
@@ -227,9 +230,10 @@ static bool explain_own_quota(const struct refusal *r)
 
 	for (uint32_t t = 0; t < r->ledger->tree->tres_count; t++) {
 		const struct sch_ledger_entry *entry = &sch__ledger_at(r->ledger, leaf)[t];
-		int64_t amount = r->load.amount[t];
+		int64_t amount = r->load.amount[t],
+			safe = sch__ledger_row(r->ledger, r->ledger->safe, leaf)[t];
 
-		if (sch__has_tres(leaf->names & r->load.uses, t) && entry->safe + amount > entry->quota) {
+		if (sch__has_tres(leaf->names & r->load.uses, t) && safe + amount > entry->quota) {
 			add_full_quota(r, leaf, t, leaf->guarantees && amount > leaf->item[t].quota);
 			return true;
 		}

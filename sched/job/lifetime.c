@@ -1,5 +1,6 @@
 /* sched/job/lifetime.c: creates and frees the cluster state. */
 #include "sched/record/numbered.h"
+#include "sched/record/homes_cache.h"
 #include "sched/record/timeline_cache.h"
 #include "sched/state/account.h"
 #include "sched/state/account_quota.h"
@@ -161,6 +162,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_map_clear(&st->scratch->wide_orders.by_job);
 	mu_arena_free(&st->scratch->wide_orders.arena);
 	sch__timeline_cache_drop(st);
+	sch__homes_cache_drop(st);
 	free(st->scratch);
 	free(st);
 	return NULL;

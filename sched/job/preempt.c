@@ -124,21 +124,30 @@ int64_t sch__preempt_grace_sec(const struct sch_state *st, const struct sch_job 
 	return p ? p->row->conf->grace_time_sec : 0;
 }
 
+int64_t sch__reclaim_least_run_usec(const struct sch_state *st, const struct sch_qos *q)
+{
+	int64_t run_sec = q && q->row->has_exempt_sec ? q->row->exempt_sec : st->config.preempt_exempt_sec;
+
+	return MU_MIN(run_sec, (int64_t)INT32_MAX) * SCH_USEC;
+}
+
+int64_t sch__reclaim_protection_usec(uint32_t reclaims, int64_t least_run_usec)
+{
+	return MU_MIN(reclaims, (uint32_t)PROTECTED_RECLAIMS_MAX) * least_run_usec;
+}
+
 struct sch_reclaim_terms sch__reclaim_terms(const struct sch_state *st, const struct sch_job *v)
 {
 	const struct sch_part *p = sch__part(st, sch__text(v->partition));
 	const struct sch_qos *q = sch__qos(st, sch__text(v->qos));
 	int64_t grace_sec = p ? p->row->conf->grace_time_sec : 0;
-	int64_t run_sec = q && q->row->has_exempt_sec ? q->row->exempt_sec : st->config.preempt_exempt_sec;
+	int64_t run_usec = sch__reclaim_least_run_usec(st, q);
 
 	if (q && q->row->grace_sec > grace_sec)
 		grace_sec = q->row->grace_sec;
-	int64_t run_usec = (run_sec < INT32_MAX ? run_sec : INT32_MAX) * SCH_USEC;
-	int64_t reclaims = MU_MIN(v->run->recovery.reclaims, (uint32_t)PROTECTED_RECLAIMS_MAX);
-
 	return (struct sch_reclaim_terms){.grace_usec = (grace_sec < INT32_MAX ? grace_sec : INT32_MAX) * SCH_USEC,
 					  .not_before_usec = v->start_usec + run_usec,
-					  .protection_usec = reclaims * run_usec};
+					  .protection_usec = sch__reclaim_protection_usec(v->run->recovery.reclaims, run_usec)};
 }
 
 /* ---- folding ---- */

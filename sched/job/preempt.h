@@ -48,6 +48,9 @@ struct sch_reclaim_terms {
 	int64_t grace_usec, not_before_usec, protection_usec;
 };
 struct sch_reclaim_terms sch__reclaim_terms(const struct sch_state *st, const struct sch_job *v);
+/* Its parts, for a job of the QOS Q, which may be NULL. */
+int64_t sch__reclaim_least_run_usec(const struct sch_state *st, const struct sch_qos *q);
+int64_t sch__reclaim_protection_usec(uint32_t reclaims, int64_t least_run_usec);
 /* Forgets a reclaim that still waits. J must be out of the indexes (sch__due_clear). */
 void sch__reclaim_withdraw(struct sch_state *st, struct sch_job *j);
 

@@ -1,5 +1,6 @@
 /* sched/needs/shape.c: what a job needs of nodes, shared by all jobs that need the same. A pass tries each shape
  * once. */
+#include "proto/base/min_max.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/gres_totals.h"
 #include "proto/value/spec_hints.h"
@@ -239,6 +240,19 @@ void sch__shapes_parts(struct sch_state *st)
 		find_first(st, s);
 }
 
+/* A request for all memory of a node is not the least one. */
+static void set_family(const Mu__JobSpec *spec, const struct sch_shape *given, struct sch_shape *s)
+{
+	struct sch_shape numbers;
+	struct mu_hash key;
+
+	memcpy(&numbers, given, sizeof numbers); /* with its padding */
+	numbers.cpus_per_task = 0;
+	numbers.mem_mib = MU_MIN(numbers.mem_mib, UINT64_C(1));
+	make_key(spec, &numbers, &key);
+	memcpy(s->family, key.b, sizeof(s->family));
+}
+
 static struct sch_shape *build(struct sch_state *st, const Mu__JobSpec *spec, const struct sch_shape *numbers)
 {
 	struct sch_shape *s = sch__alloc(st, sizeof(*s));
@@ -254,6 +268,7 @@ static struct sch_shape *build(struct sch_state *st, const Mu__JobSpec *spec, co
 	for (size_t i = 0; i < spec->n_partition; i++)
 		s->part[i] = sch__str(st, spec->partition[i]);
 	find_first(st, s);
+	set_family(spec, numbers, s);
 	set_texts(st, NULL, spec, s);
 	return s;
 }

@@ -6,19 +6,9 @@
 #include "proto/base/map_walk.h"
 #include "proto/base/min_max.h"
 #include "sched/policy/released_homes.h"
-#include "sched/state/account.h"
 #include "sched/state/het_lookup.h"
-#include "sched/state/queue.h"
 
-enum { PARTS_PER_GPU = 720720, NODES_IN_BUDGET_MAX = 1 << 24 };
-
-/* The sum of the tenants on one node that have the same holder and share. */
-struct sch_stake {
-	struct sch_stake *next;
-	const struct sch_quota_holder *holder;
-	int64_t share;
-	int64_t tenants, use[SCH_USE_KINDS];
-};
+enum { NODES_IN_BUDGET_MAX = 1 << 24, END_KEY_BYTES = 20 };
 
 /* ---- the sums ---- */
 
@@ -82,7 +72,7 @@ int64_t sch__home_share(const struct sch_homes *homes, const struct sch_quota_ho
 
 int64_t sch__unowned_share(const struct sch_homes *homes, const struct sch_node *n)
 {
-	return SCH_WHOLE_NODE - sch__home_share(homes, homes->ledger->tree->holder[0], n);
+	return SCH_WHOLE_NODE - sch__home_share(homes, homes->tree->holder[0], n);
 }
 
 /* What the holders own that are neither above nor below HOLDER. */
@@ -93,6 +83,15 @@ static int64_t share_of_others(const struct sch_stake *stakes, const struct sch_
 	for (; holder->parent; holder = holder->parent)
 		sum += share_of_children(stakes, holder->parent) - share_in(stakes, holder);
 	return sum;
+}
+
+/* Versions are sums of these, so that they return to what they were after a trial. */
+static uint64_t mix(uint64_t a, uint64_t b)
+{
+	uint64_t value = (a + 1) * UINT64_C(0x9e3779b97f4a7c15);
+
+	value = (value ^ value >> 32 ^ b) * UINT64_C(0xd6e8feb86659fd93);
+	return value ^ value >> 32;
 }
 
 static void set_member(struct mu_bits *nodes, uint32_t rank, bool is_member)
@@ -113,8 +112,10 @@ static void count_node(struct sch_homes *homes, const struct sch_quota_holder *l
 		struct sch_holder_homes *own = &homes->of[holder->index];
 		int64_t share = sch__home_share(homes, holder, n);
 
-		for (uint32_t t = 0; share && t < homes->ledger->tree->tres_count; t++)
+		for (uint32_t t = 0; share && t < homes->tree->tres_count; t++)
 			own->bound[t] += sign * amount_of_share(homes->size_of[n->rank]->amount[t], share);
+		if (mu_bits_test(&own->nodes, n->rank) != (share > 0))
+			own->bindings ^= mix(n->rank, 0);
 		set_member(&own->nodes, n->rank, share > 0);
 	}
 	for (const struct sch_stake *stake = homes->stakes[n->rank]; stake; stake = stake->next) {
@@ -127,18 +128,39 @@ static void count_node(struct sch_homes *homes, const struct sch_quota_holder *l
 	set_member(&homes->divided, n->rank, has_owner && !has_whole_owner);
 }
 
-static void add_place(struct sch_homes *homes, const struct sch_quota_holder *holder,
-		      const struct sch_home_place *place, int sign)
+static struct sch_stake **find_stake(struct sch_homes *homes, const struct sch_quota_holder *holder,
+				     const struct sch_node *n, int64_t share)
 {
-	struct sch_stake **link = &homes->stakes[place->node->rank];
+	struct sch_stake **link = &homes->stakes[n->rank];
 
-	while (*link && ((*link)->holder != holder || (*link)->share != place->share))
+	while (*link && ((*link)->holder != holder || (*link)->share != share))
 		link = &(*link)->next;
-	if (!*link)
-		*link = mu_arena_dup(homes->ledger->arena,
-				     &(struct sch_stake){.holder = holder, .share = place->share},
-				     sizeof(**link));
+	if (*link)
+		return link;
+	*link = homes->unused_stakes;
+	if (*link)
+		homes->unused_stakes = (*link)->next;
+	else
+		*link = mu_arena_reserve(&homes->cache->arena, sizeof(**link));
+	**link = (struct sch_stake){.holder = holder, .share = share};
+	return link;
+}
+
+static void drop_if_empty(struct sch_homes *homes, struct sch_stake **link)
+{
 	struct sch_stake *stake = *link;
+
+	if (stake->tenants || stake->borrowers)
+		return;
+	*link = stake->next;
+	stake->next = homes->unused_stakes;
+	homes->unused_stakes = stake;
+}
+
+static void count_place(struct sch_homes *homes, const struct sch_quota_holder *holder,
+			const struct sch_home_place *place, int sign)
+{
+	struct sch_stake **link = find_stake(homes, holder, place->node, place->share), *stake = *link;
 	bool changes_owners = !stake->tenants || !(stake->tenants + sign);
 
 	if (changes_owners)
@@ -148,32 +170,143 @@ static void add_place(struct sch_homes *homes, const struct sch_quota_holder *ho
 		stake->use[k] += sign * place->use[k];
 	if (changes_owners)
 		count_node(homes, holder, place->node, 1);
+	drop_if_empty(homes, link);
+}
+
+void sch__count_borrower(struct sch_homes *homes, const struct sch_tenant *tenant, int sign)
+{
+	for (const struct sch_home_place *place = tenant->place; place < tenant->place + tenant->count;
+	     place++) {
+		struct sch_stake **link = find_stake(homes, tenant->leaf, place->node, 0);
+
+		(*link)->borrowers += sign;
+		set_member(&homes->of[tenant->leaf->index].borrowed, place->node->rank,
+			   (*link)->borrowers > 0);
+		drop_if_empty(homes, link);
+	}
+}
+
+static struct sch_safe_runs *safe_runs_like(struct sch_homes *homes, const struct sch_tenant *tenant)
+{
+	struct sch_holder_homes *leaf = &homes->of[tenant->leaf->index];
+	struct sch_safe_runs *unused = NULL;
+
+	for (struct sch_safe_runs *runs = leaf->by_class; runs; runs = runs->next) {
+		if (!runs->count)
+			unused = runs;
+		else if (runs->qos == tenant->qos && runs->partition == tenant->partition)
+			return runs;
+	}
+	if (!unused) {
+		unused = mu_arena_alloc(&homes->cache->arena, sizeof(*unused));
+		unused->next = leaf->by_class;
+		leaf->by_class = unused;
+	}
+	unused->qos = tenant->qos;
+	unused->partition = tenant->partition;
+	return unused;
+}
+
+/* For a TENANT that is on the homes of its leaf. */
+static void count_in_leaf(struct sch_homes *homes, struct sch_tenant *tenant, int sign)
+{
+	uint8_t key[END_KEY_BYTES];
+
+	mu_put_be32(key, tenant->leaf->index);
+	mu_put_be64(key + 4, (uint64_t)tenant->end_usec);
+	mu_put_be32(key + 12, tenant->id);
+	mu_put_be32(key + 16, tenant->serial);
+	if (sign > 0)
+		mu_map_put(&homes->cache->by_end, key, sizeof key, tenant);
+	else
+		mu_map_del(&homes->cache->by_end, key, sizeof key);
+	if (!tenant->is_run)
+		return;
+	struct sch_safe_runs *runs = safe_runs_like(homes, tenant);
+
+	runs->count += sign;
+	for (uint32_t t = 0; tenant->load && t < homes->tree->tres_count; t++)
+		runs->amount[t] += sign * tenant->load->amount[t];
+}
+
+void sch__count_tenant(struct sch_homes *homes, struct sch_tenant *tenant, int sign)
+{
+	tenant->is_added = sign > 0;
+	homes->of[tenant->leaf->index].version +=
+	    (uint64_t)sign * mix(mix(tenant->id, tenant->serial), tenant->holder->index);
+	homes->of[tenant->holder->index].tenants += sign;
+	for (uint32_t i = 0; i < tenant->count; i++)
+		count_place(homes, tenant->holder, &tenant->place[i], sign);
+	if (tenant->holder == tenant->leaf)
+		count_in_leaf(homes, tenant, sign);
+	for (const struct sch_quota_holder *holder = tenant->holder; tenant->load && holder;
+	     holder = holder->parent) {
+		int64_t *safe = &homes->safe[(size_t)holder->index * homes->tree->tres_count];
+
+		for (uint32_t t = 0; t < homes->tree->tres_count; t++) {
+			safe[t] += sign * tenant->load->amount[t];
+			if (tenant->is_run)
+				homes->of[holder->index].safe_runs[t] += sign * tenant->load->amount[t];
+		}
+	}
+}
+
+void sch__note_tenant(struct sch_homes *homes, struct sch_tenant *tenant)
+{
+	if (tenant->is_changed)
+		return;
+	tenant->is_changed = true;
+	tenant->next = homes->changed;
+	homes->changed = tenant;
+	if (!tenant->is_run)
+		tenant->serial = ++homes->serials;
 }
 
 void sch__homes_add(struct sch_homes *homes, struct sch_tenant *tenant, bool is_added)
 {
 	if (!tenant->holder || tenant->is_added == is_added)
 		return;
-	struct sch_holder_homes *leaf = &homes->of[tenant->leaf->index];
-	int sign = is_added ? 1 : -1;
+	sch__note_tenant(homes, tenant);
+	sch__count_tenant(homes, tenant, is_added ? 1 : -1);
+}
 
-	if (!tenant->is_listed) {
-		tenant->next = leaf->tenants;
-		leaf->tenants = tenant;
+void sch__use_of_home(const struct sch_homes *homes, const struct sch_quota_holder *holder,
+		      const struct sch_node *n, int64_t ret[SCH_USE_KINDS])
+{
+	memset(ret, 0, SCH_USE_KINDS * sizeof(*ret));
+	for (const struct sch_stake *stake = homes->stakes[n->rank]; stake; stake = stake->next)
+		for (int k = 0; sch__holder_is_below(stake->holder, holder) && k < SCH_USE_KINDS; k++)
+			ret[k] += stake->use[k];
+}
+
+/* The share that HOLDER needs for PLACE beside the tenants that it has there. */
+static int64_t share_needed(const struct sch_homes *homes, const struct sch_quota_holder *holder,
+			    const struct sch_home_place *place)
+{
+	int64_t most = 1, use[SCH_USE_KINDS];
+
+	sch__use_of_home(homes, holder, place->node, use);
+	for (int k = 0; k < SCH_USE_KINDS; k++)
+		most = MU_MAX(most, use[k] + place->use[k]);
+	return MU_MIN(most, SCH_WHOLE_NODE);
+}
+
+bool sch__is_overcommitted(const struct sch_homes *homes, const struct sch_node *n)
+{
+	const struct sch_stake *stakes = homes->stakes[n->rank];
+
+	for (const struct sch_stake *stake = stakes; stake; stake = stake->next) {
+		if (!stake->tenants)
+			continue;
+		int64_t share = share_in(stakes, stake->holder);
+
+		if (share + share_of_others(stakes, stake->holder) > SCH_WHOLE_NODE)
+			return true;
+		if (share < SCH_WHOLE_NODE &&
+		    share < share_needed(homes, stake->holder, &(struct sch_home_place){.node = n}))
+			return true;
 	}
-	tenant->is_listed = true;
-	tenant->is_added = is_added;
-	leaf->version++;
-	for (uint32_t i = 0; i < tenant->count; i++)
-		add_place(homes, tenant->holder, &tenant->place[i], sign);
-	for (const struct sch_quota_holder *holder = tenant->holder; tenant->load && holder;
-	     holder = holder->parent) {
-		for (uint32_t t = 0; t < homes->ledger->tree->tres_count; t++) {
-			sch__ledger_at(homes->ledger, holder)[t].safe += sign * tenant->load->amount[t];
-			if (sch__lives(tenant->job))
-				homes->of[holder->index].safe_runs[t] += sign * tenant->load->amount[t];
-		}
-	}
+	return false;
 }
 
 /* ---- binding ---- */
@@ -183,7 +316,7 @@ struct sch_home_budget sch__home_budget(const struct sch_homes *homes, const str
 	struct sch_home_budget budget;
 
 	budget.holder = holder;
-	for (uint32_t t = 0; t < homes->ledger->tree->tres_count; t++)
+	for (uint32_t t = 0; t < homes->tree->tres_count; t++)
 		budget.left[t] =
 		    sch__ledger_at(homes->ledger, holder)[t].quota - homes->of[holder->index].bound[t];
 	return budget;
@@ -197,7 +330,7 @@ static int64_t nodes_filled(const struct sch_homes *homes, const struct sch_home
 	uint32_t counted = budget->holder->names & size->tres;
 	uint64_t filled = counted ? NODES_IN_BUDGET_MAX * SCH_WHOLE_NODE : 0;
 
-	for (uint32_t t = 0; t < homes->ledger->tree->tres_count; t++) {
+	for (uint32_t t = 0; t < homes->tree->tres_count; t++) {
 		if (!sch__has_tres(counted, t))
 			continue;
 		int64_t left = budget->left[t] + amount_of_share(size->amount[t], owned);
@@ -219,25 +352,8 @@ int64_t sch__nodes_in_budget(const struct sch_homes *homes, const struct sch_hom
 void sch__spend_share(const struct sch_homes *homes, struct sch_home_budget *budget, const struct sch_node *n,
 		      int64_t share)
 {
-	for (uint32_t t = 0; t < homes->ledger->tree->tres_count; t++)
+	for (uint32_t t = 0; t < homes->tree->tres_count; t++)
 		budget->left[t] -= amount_of_share(homes->size_of[n->rank]->amount[t], share);
-}
-
-/* The share that HOLDER needs for PLACE beside the tenants that it has there. */
-static int64_t share_needed(const struct sch_stake *stakes, const struct sch_quota_holder *holder,
-			    const struct sch_home_place *place)
-{
-	int64_t most = 1;
-
-	for (int k = 0; k < SCH_USE_KINDS; k++) {
-		int64_t use = place->use[k];
-
-		for (const struct sch_stake *stake = stakes; stake; stake = stake->next)
-			if (sch__holder_is_below(stake->holder, holder))
-				use += stake->use[k];
-		most = MU_MAX(most, use);
-	}
-	return MU_MIN(most, SCH_WHOLE_NODE);
 }
 
 /* As sch__fit_place. The holder keeps the share STORED if it can; 0: it has none. */
@@ -246,8 +362,7 @@ static bool fit_place(const struct sch_homes *homes, struct sch_home_budget *bud
 {
 	const struct sch_node *n = place->node;
 	const struct sch_stake *stakes = homes->stakes[n->rank];
-	int64_t owned = share_in(stakes, budget->holder),
-		needed = share_needed(stakes, budget->holder, place);
+	int64_t owned = share_in(stakes, budget->holder), needed = share_needed(homes, budget->holder, place);
 
 	place->share = owned;
 	if (owned >= needed && owned >= stored)
@@ -261,7 +376,7 @@ static bool fit_place(const struct sch_homes *homes, struct sch_home_budget *bud
 		if (choices[i] < MU_MAX(needed, owned) || choices[i] > room)
 			continue;
 		place->share = choices[i];
-		for (uint32_t t = 0; t < homes->ledger->tree->tres_count; t++) {
+		for (uint32_t t = 0; t < homes->tree->tres_count; t++) {
 			int64_t amount = homes->size_of[n->rank]->amount[t];
 
 			budget->left[t] -=
@@ -278,7 +393,7 @@ bool sch__fit_place(const struct sch_homes *homes, struct sch_home_budget *budge
 	return fit_place(homes, budget, place, 0);
 }
 
-static int64_t stored_share(const Mu__RunHomes *stored, const struct sch_node *n)
+int64_t sch__stored_share(const Mu__RunHomes *stored, const struct sch_node *n)
 {
 	if (!stored)
 		return 0;
@@ -298,7 +413,7 @@ bool sch__fit_tenant(const struct sch_homes *homes, struct sch_home_budget budge
 		return false;
 	for (uint32_t i = 0; i < tenant->count; i++)
 		if (!fit_place(homes, &budget, &tenant->place[i],
-			       stored_share(stored, tenant->place[i].node)))
+			       sch__stored_share(stored, tenant->place[i].node)))
 			return false;
 	tenant->holder = budget.holder;
 	return true;
@@ -331,28 +446,33 @@ uint32_t sch__level_of(const struct sch_tenant *tenant)
 
 /* ---- runs ---- */
 
-static struct sch_tenant **slot_of(const struct sch_homes *homes, uint32_t id)
-{
-	uint32_t slot = (uint32_t)(id * UINT64_C(0x9e3779b97f4a7c15) >> 32) & homes->id_mask;
-
-	while (homes->by_id[slot] && homes->by_id[slot]->job->id != id)
-		slot = (slot + 1) & homes->id_mask;
-	return &homes->by_id[slot];
-}
-
 struct sch_tenant *sch__tenant_of(const struct sch_homes *homes, const struct sch_job *job)
 {
-	return job ? *slot_of(homes, job->id) : NULL;
+	return job ? mu_map_get_u64(&homes->cache->runs, job->id) : NULL;
 }
 
 static struct sch_tenant *component_of(const struct sch_homes *homes, const struct sch_job *job, uint32_t k)
 {
-	return sch__tenant_of(homes, sch__het_part(homes->ledger->st, job, k));
+	return sch__tenant_of(homes, sch__het_part(homes->st, job, k));
 }
 
-static bool fits_as_stored(void *arg, struct sch_tenant *tenant, const struct sch_quota_holder *holder)
+bool sch__fits_as_stored(void *arg, struct sch_tenant *tenant, const struct sch_quota_holder *holder)
 {
 	return sch__fit_tenant(arg, sch__home_budget(arg, holder), tenant, tenant->job->run->homes);
+}
+
+bool sch__fits_by_force(void *arg, struct sch_tenant *tenant, const struct sch_quota_holder *holder)
+{
+	const struct sch_homes *homes = arg;
+	struct sch_home_budget budget = sch__home_budget(homes, holder);
+
+	tenant->is_forced = !sch__fit_tenant(homes, budget, tenant, NULL);
+	for (struct sch_home_place *place = tenant->place;
+	     tenant->is_forced && place < tenant->place + tenant->count; place++)
+		if (!sch__fit_place(homes, &budget, place))
+			place->share = share_needed(homes, holder, place);
+	tenant->holder = holder;
+	return true;
 }
 
 static void evict_run(struct sch_homes *homes, const struct sch_job *job)
@@ -379,9 +499,10 @@ static struct earlier_homes *remember(struct sch_homes *homes, struct sch_tenant
 				      struct earlier_homes *others)
 {
 	struct mu_arena *arena = homes->ledger->arena;
-	struct earlier_homes earlier = {others, tenant, tenant->holder, tenant->place};
+	struct earlier_homes earlier = {
+	    others, tenant, tenant->holder,
+	    mu_arena_dup(arena, tenant->place, (tenant->count + 1) * sizeof(*tenant->place))};
 
-	tenant->place = mu_arena_dup(arena, tenant->place, (tenant->count + 1) * sizeof(*tenant->place));
 	return mu_arena_dup(arena, &earlier, sizeof earlier);
 }
 
@@ -410,15 +531,16 @@ bool sch__move_run(struct sch_homes *homes, const struct sch_job *job, uint32_t 
 	evict_run(homes, job);
 	for (; earlier; earlier = earlier->next) {
 		earlier->tenant->holder = earlier->holder;
-		earlier->tenant->place = earlier->place;
+		memcpy(earlier->tenant->place, earlier->place,
+		       earlier->tenant->count * sizeof(*earlier->place));
 		sch__homes_add(homes, earlier->tenant, true);
 	}
 	return false;
 }
 
-static bool has_too_many_homes(const struct sch_homes *homes, const struct sch_quota_holder *holder)
+bool sch__has_too_many_homes(const struct sch_homes *homes, const struct sch_quota_holder *holder)
 {
-	for (uint32_t t = 0; t < homes->ledger->tree->tres_count; t++)
+	for (uint32_t t = 0; t < homes->tree->tres_count; t++)
 		if (sch__has_tres(holder->names, t) &&
 		    homes->of[holder->index].bound[t] > sch__ledger_at(homes->ledger, holder)[t].quota)
 			return true;
@@ -429,333 +551,67 @@ static bool has_too_many_homes(const struct sch_homes *homes, const struct sch_q
 static bool is_in_excess(const struct sch_homes *homes, const struct sch_tenant *tenant)
 {
 	return tenant->is_added && tenant->holder != tenant->leaf &&
-	       has_too_many_homes(homes, tenant->holder);
-}
-
-void sch__trim_departments(struct sch_homes *homes)
-{
-	if (!homes->ledger->tree->is_nested)
-		return;
-	uint32_t *level = NULL;
-
-	for (uint32_t i = homes->run_count; i-- > 0;) {
-		if (!is_in_excess(homes, &homes->run[i]))
-			continue;
-		if (!level)
-			level = mu_arena_alloc(homes->ledger->arena, homes->run_count * sizeof(*level));
-		level[i] = sch__level_of(&homes->run[i]);
-		evict_run(homes, homes->run[i].job);
-	}
-	/* Some of them were on nodes that the department keeps. */
-	for (uint32_t i = 0; level && i < homes->run_count; i++)
-		if (level[i])
-			sch__move_run(homes, homes->run[i].job, level[i], fits_as_stored, homes);
-}
-
-/* ---- tenants ---- */
-
-static int64_t fraction(int64_t amount, uint64_t total)
-{
-	if (!total || amount <= 0)
-		return 0;
-	if ((uint64_t)amount >= total)
-		return SCH_WHOLE_NODE;
-	if (amount <= INT32_MAX)
-		return (int64_t)((uint64_t)amount * SCH_WHOLE_NODE / total);
-	return (int64_t)mu_fixed_muldiv((uint64_t)amount, SCH_WHOLE_NODE, total);
-}
-
-static struct sch_home_place place_of(const struct sch_homes *homes, const struct sch_node *n, int64_t cpus,
-				      int64_t mem_mib, int64_t gpu_parts)
-{
-	uint64_t memory = homes->ledger->st->config.memory ? n->row->real_memory_mib : 0;
-
-	return (struct sch_home_place){
-	    n, .use = {[SCH_USE_CPUS] = fraction(cpus, n->row->cpus),
-		       [SCH_USE_MEMORY] = fraction(mem_mib, memory),
-		       [SCH_USE_GPUS] = fraction(gpu_parts, (uint64_t)n->gpus * PARTS_PER_GPU)}};
-}
-
-struct sch_home_place sch__home_place(const struct sch_homes *homes, const struct sch_node *n, int64_t cpus,
-				      int64_t mem_mib, int64_t gpus)
-{
-	return place_of(homes, n, cpus, mem_mib, MU_MIN(gpus, (int64_t)n->gpus) * PARTS_PER_GPU);
-}
-
-static int64_t parts_of_share(uint32_t count, uint32_t total)
-{
-	return total ? (int64_t)count * PARTS_PER_GPU / total : 0;
-}
-
-static int64_t gpu_parts_of_row(const Mu__AllocNode *row)
-{
-	int64_t parts = 0;
-
-	for (size_t i = 0; i < row->n_gres; i++) {
-		const Mu__GresGot *got = row->gres[i];
-
-		if (sch__same(got->name, "gpu"))
-			parts += (int64_t)got->count * PARTS_PER_GPU;
-		for (size_t k = 0; k < got->n_share; k++)
-			parts += parts_of_share(got->share[k]->count, got->share[k]->total);
-	}
-	return parts;
-}
-
-static int64_t gpu_parts_of_alloc(const struct sch_alloc *a)
-{
-	int64_t parts = 0;
-
-	for (const struct sch_got *got = a->got; got < a->got + a->got_count; got++) {
-		if (sch__same(sch__text(got->name), "gpu"))
-			parts += (int64_t)got->count * PARTS_PER_GPU;
-		for (uint32_t k = 0; k < got->share_count; k++)
-			parts += parts_of_share(got->share[k].count, got->share[k].total);
-	}
-	return parts;
-}
-
-static int64_t largest_use(const struct sch_home_place *place)
-{
-	return MU_MAX(place->use[SCH_USE_CPUS], MU_MAX(place->use[SCH_USE_MEMORY], place->use[SCH_USE_GPUS]));
-}
-
-static int by_use(const void *a, const void *b)
-{
-	const struct sch_home_place *x = a, *y = b;
-
-	if (largest_use(x) != largest_use(y))
-		return largest_use(x) > largest_use(y) ? -1 : 1;
-	return x->node->rank < y->node->rank ? -1 : 1;
-}
-
-static struct sch_tenant empty_tenant(const struct sch_homes *homes, const struct sch_job *job,
-				      const struct sch_quota_load *load, uint32_t places)
-{
-	return (struct sch_tenant){
-	    .job = job,
-	    .load = load && load->leaf ? load : NULL,
-	    .place = mu_arena_reserve(homes->ledger->arena, (places + 1) * sizeof(struct sch_home_place)),
-	    .is_pinned = sch__refuses_to_borrow(homes->ledger->st, job)};
-}
-
-/* Whether JOB keeps other users from its nodes in PART, which may be NULL. The jobs of a partial state have no shape. */
-static bool excludes_other_users(const struct sch_job *job, const struct sch_part *part)
-{
-	return (job->shape && job->shape->user_only) || (part && part->row->conf->exclusive_user);
-}
-
-/* For a tenant that has its places. Its nodes say under which quota it counts, and else what it holds does. */
-static void complete(const struct sch_homes *homes, struct sch_tenant *tenant, const struct sch_part *part)
-{
-	const struct sch_ledger *ledger = homes->ledger;
-	uint32_t tres = 0;
-
-	for (uint32_t i = 0; i < tenant->count && excludes_other_users(tenant->job, part); i++)
-		tenant->place[i].use[SCH_USE_CPUS] = SCH_WHOLE_NODE;
-	if (tenant->count > 1)
-		qsort(tenant->place, tenant->count, sizeof(*tenant->place), by_use);
-	for (uint32_t i = 0; i < tenant->count; i++)
-		tres |= homes->size_of[tenant->place[i].node->rank]->tres;
-	if (tres & sch__ledger_leaf(ledger, tenant->job)->names)
-		tenant->leaf = sch__ledger_leaf(ledger, tenant->job);
-	else if (tres)
-		tenant->leaf =
-		    sch__quota_leaf(ledger->tree, sch__assoc(ledger->st, tenant->job->assoc), tres);
-	else if (tenant->load)
-		tenant->leaf = tenant->load->leaf;
-}
-
-struct sch_tenant sch__new_tenant(const struct sch_homes *homes, const struct sch_job *job,
-				  const struct sch_part *part, const struct sch_quota_load *load,
-				  Mu__AllocNode *const *rows, uint32_t count)
-{
-	struct sch_tenant tenant = empty_tenant(homes, job, load, count);
-
-	for (uint32_t i = 0; i < count; i++) {
-		const struct sch_node *n = sch__node(homes->ledger->st, rows[i]->node);
-
-		if (mu_bits_test(&homes->with_quota, n->rank))
-			tenant.place[tenant.count++] = place_of(
-			    homes, n, rows[i]->cpus, (int64_t)rows[i]->mem_mib, gpu_parts_of_row(rows[i]));
-	}
-	complete(homes, &tenant, part);
-	return tenant;
-}
-
-static struct sch_tenant tenant_of_run(const struct sch_homes *homes, const struct sch_job *job)
-{
-	const struct sch_run *run = job->run;
-	struct sch_tenant tenant =
-	    empty_tenant(homes, job, run->holding ? &run->holding->load : NULL, run->alloc_count);
-
-	for (const struct sch_alloc *a = run->alloc; a < run->alloc + run->alloc_count; a++) {
-		if (a->released || a->lost)
-			continue;
-		/* The allocations of a partial state (sched/partial.h) have only the names. */
-		const struct sch_node *n = a->node ? a->node : sch__node(homes->ledger->st, a->name->text);
-
-		if (n && mu_bits_test(&homes->with_quota, n->rank))
-			tenant.place[tenant.count++] =
-			    place_of(homes, n, a->cpus, (int64_t)a->mem_mib, gpu_parts_of_alloc(a));
-	}
-	tenant.end_usec = sch__line_end_usec(job);
-	tenant.is_leaving = run->preempt_end_usec || run->reclaim.due_usec;
-	complete(homes, &tenant, sch__part(homes->ledger->st, sch__text(job->partition)));
-	return tenant;
-}
-
-/* ---- opening ---- */
-
-static struct mu_bits new_nodes(const struct sch_ledger *ledger)
-{
-	uint32_t words = ledger->st->node_count / 64 + 1;
-
-	return (struct mu_bits){mu_arena_alloc(ledger->arena, words * sizeof(uint64_t)), words};
-}
-
-static void find_sizes(struct sch_homes *homes)
-{
-	const struct sch_ledger *ledger = homes->ledger;
-	struct mu_map_walk walk;
-	uint64_t key = 0;
-
-	mu_map_walk_from_u64(&walk, &ledger->st->classes, 0);
-	for (const struct sch_class *class; (class = mu_map_walk_next_u64(&walk, &key));) {
-		struct sch_node_size *size = mu_arena_alloc(ledger->arena, sizeof(*size));
-
-		size->class = class;
-		size->next = homes->sizes;
-		homes->sizes = size;
-		sch__node_amounts(ledger, class->sample, size->amount);
-		for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-			if (size->amount[t])
-				size->tres |= UINT32_C(1) << t;
-		for (uint32_t r = 0; (r = mu_bits_next(&class->nodes, r)) != UINT32_MAX; r++) {
-			homes->size_of[r] = size;
-			set_member(&homes->with_quota, r, size->tres != 0);
-		}
-	}
+	       sch__has_too_many_homes(homes, tenant->holder);
 }
 
 static int by_age(const void *a, const void *b)
 {
-	const struct sch_job *x = ((const struct sch_tenant *)a)->job,
-			     *y = ((const struct sch_tenant *)b)->job;
+	const struct sch_tenant *x = *(struct sch_tenant *const *)a, *y = *(struct sch_tenant *const *)b;
 
 	if (x->start_usec != y->start_usec)
 		return x->start_usec < y->start_usec ? -1 : 1;
+	if (x->id == y->id)
+		return 0;
 	return x->id < y->id ? -1 : 1;
 }
 
-static void list_run(struct sch_homes *homes, const struct sch_job *job)
+void sch__sort_by_age(struct sch_tenant **runs, size_t count)
 {
-	if (!sch__lives(job) || sch__rare(job)->resv)
-		return;
-	homes->run[homes->run_count] = tenant_of_run(homes, job);
-	if (homes->run[homes->run_count].leaf)
-		homes->run_count++;
+	if (count > 1)
+		qsort(runs, count, sizeof(void *), by_age);
 }
 
-/* The state has the runs that hold something with a quota in the right order already. */
-static void list_runs(struct sch_homes *homes)
+struct sch_tenant **sch__runs_by_age(const struct sch_homes *homes)
 {
-	const struct sch_ledger *ledger = homes->ledger;
-	const struct mu_map *living = &ledger->st->living, *holdings = &ledger->tree->by_start;
+	size_t count = homes->cache->runs.count;
+	struct sch_tenant **runs = mu_arena_reserve(homes->ledger->arena, (count + 1) * sizeof(void *));
 	struct mu_map_walk walk;
-	uint64_t key = 0;
+	uint64_t id = 0;
 
-	homes->run = mu_arena_reserve(ledger->arena, (living->count + 1) * sizeof(*homes->run));
-	mu_map_walk_from_u64(&walk, holdings, 0);
-	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &key));)
-		list_run(homes, holding->job);
-	uint32_t in_order = homes->run_count;
-
-	mu_map_walk_from_u64(&walk, living, 0);
-	for (const struct sch_job *job;
-	     living->count > holdings->count && (job = mu_map_walk_next_u64(&walk, &key));)
-		if (!job->run->holding)
-			list_run(homes, job);
-	if (homes->run_count > in_order)
-		qsort(homes->run, homes->run_count, sizeof(*homes->run), by_age);
-	while (homes->id_mask / 2 <= homes->run_count)
-		homes->id_mask = 2 * homes->id_mask + 1;
-	homes->by_id = mu_arena_alloc(ledger->arena, ((size_t)homes->id_mask + 1) * sizeof(void *));
-	for (uint32_t i = 0; i < homes->run_count; i++)
-		*slot_of(homes, homes->run[i].job->id) = &homes->run[i];
+	mu_map_walk_from_u64(&walk, &homes->cache->runs, 0);
+	for (size_t i = 0; i < count; i++)
+		runs[i] = mu_map_walk_next_u64(&walk, &id);
+	sch__sort_by_age(runs, count);
+	return runs;
 }
 
-/* 0 for a borrower. */
-static uint32_t stored_level(const struct sch_state *st, const struct sch_tenant *tenant)
+static bool has_department_in_excess(const struct sch_homes *homes)
 {
-	const Mu__RunHomes *stored = tenant->job->run->homes;
-
-	if (!sch__rows_have_homes(st))
-		return 1;
-	return stored ? stored->level : 0;
+	for (uint32_t i = 0; i < homes->tree->holder_count; i++)
+		if (homes->tree->holder[i]->rest && homes->of[i].tenants &&
+		    sch__has_too_many_homes(homes, homes->tree->holder[i]))
+			return true;
+	return false;
 }
 
-/* A job that refuses to borrow stays safe if it has started before the quotas, or under others. It binds what it can, and at
- * least what it uses. */
-static bool fits_by_force(void *arg, struct sch_tenant *tenant, const struct sch_quota_holder *holder)
+void sch__trim_departments(struct sch_homes *homes)
 {
-	const struct sch_homes *homes = arg;
-	struct sch_home_budget budget = sch__home_budget(homes, holder);
+	if (!homes->tree->is_nested || !has_department_in_excess(homes))
+		return;
+	size_t count = homes->cache->runs.count;
+	struct sch_tenant **runs = sch__runs_by_age(homes);
+	uint32_t *level = mu_arena_alloc(homes->ledger->arena, (count + 1) * sizeof(*level));
 
-	tenant->is_forced = !sch__fit_tenant(homes, budget, tenant, NULL);
-	for (struct sch_home_place *place = tenant->place;
-	     tenant->is_forced && place < tenant->place + tenant->count; place++)
-		if (!sch__fit_place(homes, &budget, place))
-			place->share = share_needed(homes->stakes[place->node->rank], holder, place);
-	tenant->holder = holder;
-	return true;
-}
-
-static bool lacks_homes(const struct sch_tenant *tenant)
-{
-	return !tenant->holder && !tenant->is_leaving;
-}
-
-static void add_runs(struct sch_homes *homes)
-{
-	const struct sch_state *st = homes->ledger->st;
-	const struct sch_tenant *first = homes->run, *end = first + homes->run_count;
-	uint32_t depth = 0;
-
-	for (const struct sch_tenant *each = first; each < end; each++) {
-		depth = MU_MAX(depth, each->leaf->depth);
-		if (each->is_pinned && lacks_homes(each) && stored_level(st, each) == 1)
-			sch__move_run(homes, each->job, 1, fits_as_stored, homes);
+	for (size_t i = count; i-- > 0;) {
+		if (!is_in_excess(homes, runs[i]))
+			continue;
+		level[i] = sch__level_of(runs[i]);
+		evict_run(homes, runs[i]->job);
 	}
-	for (uint32_t level = 1; level <= depth; level++)
-		for (const struct sch_tenant *each = first; each < end; each++)
-			if (lacks_homes(each) && stored_level(st, each) == level)
-				sch__move_run(homes, each->job, level, fits_as_stored, homes);
-	for (const struct sch_tenant *each = first; each < end; each++)
-		if (each->is_pinned && lacks_homes(each))
-			sch__move_run(homes, each->job, 1, fits_by_force, homes);
-}
-
-struct sch_homes *sch__homes_open(struct sch_ledger *ledger)
-{
-	if (ledger->homes)
-		return ledger->homes;
-	const struct sch_quota_tree *tree = ledger->tree;
-	struct sch_homes *homes = mu_arena_alloc(ledger->arena, sizeof(*homes));
-
-	ledger->homes = homes;
-	homes->ledger = ledger;
-	homes->of = mu_arena_alloc(ledger->arena, tree->holder_count * sizeof(*homes->of));
-	homes->stakes = mu_arena_alloc(ledger->arena, (ledger->st->node_count + 1) * sizeof(void *));
-	homes->size_of = mu_arena_alloc(ledger->arena, (ledger->st->node_count + 1) * sizeof(void *));
-	homes->with_quota = new_nodes(ledger);
-	homes->divided = new_nodes(ledger);
-	for (uint32_t i = 0; i < tree->holder_count; i++)
-		homes->of[i].nodes = new_nodes(ledger);
-	find_sizes(homes);
-	list_runs(homes);
-	add_runs(homes);
-	return homes;
+	/* Some of them were on nodes that the department keeps. */
+	for (size_t i = 0; i < count; i++)
+		if (level[i])
+			sch__move_run(homes, runs[i]->job, level[i], sch__fits_as_stored, homes);
 }
 
 /* ---- questions ---- */
@@ -789,8 +645,10 @@ bool sch__is_borrowing(const struct sch_homes *homes, const struct sch_job *job)
 
 		if (!tenant || tenant->is_pinned)
 			continue;
+		const Mu__RunHomes *stored = tenant->job->run->homes;
+
 		if (tenant->is_leaving && !tenant->job->run->reclaim.account)
-			return stored_level(homes->ledger->st, tenant) != 1;
+			return sch__rows_have_homes(homes->st) && (!stored || stored->level != 1);
 		if (tenant->holder != tenant->leaf)
 			return true;
 	}
@@ -824,7 +682,7 @@ bool sch__homes_are_stored(const struct sch_tenant *tenant)
 	if (!tenant->holder || tenant->is_forced)
 		return !stored;
 	for (uint32_t i = 0; i < tenant->count; i++)
-		if (stored_share(stored, tenant->place[i].node) != tenant->place[i].share)
+		if (sch__stored_share(stored, tenant->place[i].node) != tenant->place[i].share)
 			return false;
 	return stored && stored->level == sch__level_of(tenant);
 }

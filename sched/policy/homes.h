@@ -6,14 +6,21 @@
  * is safe from other departments, and borrows as far as the department's teams are concerned.
  *
  * The rows store this with each run (RunHomes). The picture consists of sums for each node and holder, which only sch__homes_add
- * changes. Opening it adds each run once, and leaves out those that no longer fit, as after a change of quotas. */
+ * changes. homes_open.h keeps it equal to the rows. */
 #ifndef SCHED_POLICY_HOMES_H
 #define SCHED_POLICY_HOMES_H
 
 #include "sched/policy/quota_ledger.h"
+#include "sched/record/homes_cache.h"
 
 /* Parts of a node are fractions of this number, which all usual counts of GPUs and CPUs divide. */
 #define SCH_WHOLE_NODE INT64_C(2952069120)
+
+/* How many nodes SHARE touches. */
+static inline int64_t sch__whole_nodes(int64_t share)
+{
+	return (share + SCH_WHOLE_NODE - 1) / SCH_WHOLE_NODE;
+}
 
 enum { SCH_USE_CPUS, SCH_USE_MEMORY, SCH_USE_GPUS, SCH_USE_KINDS };
 
@@ -36,38 +43,74 @@ struct sch_tenant {
 	bool is_pinned;	 /* it refuses to borrow */
 	bool is_forced;	 /* it has a holder only for that reason */
 	bool is_leaving; /* it is preempted or reclaimed, and has no homes */
-	bool is_added;
-	bool is_listed;
-	struct sch_tenant *next; /* in sch_holder_homes.tenants */
+	bool is_run;
+	/* Copies, because the job may be gone when its tenant is taken out: */
+	uint32_t id;
+	int64_t start_usec;
+	const struct sch_str *qos, *partition;
+	/* These belong to the picture: */
+	bool is_added, is_changed;
+	uint32_t serial;	 /* tells the tasks of an array apart */
+	struct sch_tenant *next; /* in sch_homes.changed */
+};
+
+/* The sum of the tenants on one node that have the same holder and share. */
+struct sch_stake {
+	struct sch_stake *next;
+	const struct sch_quota_holder *holder;
+	int64_t share;
+	int64_t tenants, use[SCH_USE_KINDS];
+	int64_t borrowers; /* with a SHARE of 0: the holder's runs that are not safe by their rows */
+};
+
+/* The sum of a leaf's safe runs that have one QOS and partition. */
+struct sch_safe_runs {
+	struct sch_safe_runs *next;
+	const struct sch_str *qos, *partition; /* valid while COUNT is not 0 */
+	int64_t count, amount[SCH_TRES_MAX];
 };
 
 struct sch_holder_homes {
 	struct mu_bits nodes;
-	struct sch_tenant *tenants; /* of a leaf: all of its jobs that were ever added */
-	uint64_t version;	    /* changes with those */
+	int64_t tenants;   /* whose holder it is */
+	uint64_t version;  /* of a leaf: changes with its tenants */
+	uint64_t bindings; /* changes with NODES */
 	int64_t bound[SCH_TRES_MAX];
-	int64_t safe_runs[SCH_TRES_MAX]; /* sch_ledger_entry.safe without the starts and claims */
+	int64_t safe_runs[SCH_TRES_MAX]; /* sch_ledger.safe without the starts and claims */
+	/* Of a leaf: */
+	struct mu_bits borrowed; /* the nodes on which it has borrowers, by the rows */
+	struct sch_safe_runs *by_class;
 };
 
 /* What the nodes of one class have. */
 struct sch_node_size {
 	struct sch_node_size *next;
 	const struct sch_class *class;
+	struct mu_hash class_key;
 	uint32_t tres; /* a bit for each amount above 0 */
 	int64_t amount[SCH_TRES_MAX];
 };
 
-/* Everything is in the ledger's arena. */
+/* Everything is in the cache's arena. */
 struct sch_homes {
-	struct sch_ledger *ledger;
+	const struct sch_state *st;
+	const struct sch_quota_tree *tree;
+	struct sch_homes_cache *cache;
+	struct sch_ledger *ledger;		/* the last that has opened it */
 	struct sch_holder_homes *of;		/* by holder; the root has all homes */
+	int64_t *safe;				/* see sch_ledger */
 	struct sch_stake **stakes;		/* by rank */
 	struct sch_node_size *sizes, **size_of; /* the latter by rank */
-	struct mu_bits with_quota;		/* the nodes that have a TRES with a quota */
-	struct mu_bits divided;			/* the homes that are not wholly one leaf's */
-	struct sch_tenant *run;			/* the runs to which quotas apply, the oldest first */
-	struct sch_tenant **by_id;		/* a hash table of those */
-	uint32_t run_count, id_mask;
+	struct sch_node **by_rank;		/* a copy of the state's */
+	uint32_t node_count;
+	struct mu_bits with_quota;    /* the nodes that have a TRES with a quota */
+	struct mu_bits divided;	      /* the homes that are not wholly one leaf's */
+	struct mu_bits overcommitted; /* the nodes whose rows give away more than there is */
+	uint32_t misplaced;	      /* how many runs have a level in their rows that they cannot have */
+	struct sch_stake *unused_stakes;
+	/* Since it was opened: */
+	struct sch_tenant *changed; /* those that may differ from their rows, in no particular order */
+	uint32_t serials;
 };
 
 /* What a holder may still bind. */
@@ -75,9 +118,6 @@ struct sch_home_budget {
 	const struct sch_quota_holder *holder;
 	int64_t left[SCH_TRES_MAX];
 };
-
-/* Returns ledger->homes. The first call for a ledger visits each running job. */
-struct sch_homes *sch__homes_open(struct sch_ledger *ledger);
 
 /* ---- places and tenants ---- */
 
@@ -87,11 +127,30 @@ struct sch_home_place sch__home_place(const struct sch_homes *homes, const struc
 struct sch_tenant sch__new_tenant(const struct sch_homes *homes, const struct sch_job *job,
 				  const struct sch_part *part, const struct sch_quota_load *load,
 				  Mu__AllocNode *const *rows, uint32_t count);
+/* The running JOB as a borrower, with room for its places in PLACE. */
+struct sch_tenant sch__tenant_of_run(const struct sch_homes *homes, const struct sch_job *job,
+				     struct sch_home_place *place);
+/* The part of N that STORED, which may be NULL, gives its holder. */
+int64_t sch__stored_share(const Mu__RunHomes *stored, const struct sch_node *n);
 /* NULL if JOB, which may be a component, does not run, or if quotas do not apply to it. */
 struct sch_tenant *sch__tenant_of(const struct sch_homes *homes, const struct sch_job *job);
 
 /* Makes TENANT count on the homes of its holder, or no longer. Calls for different tenants may come in any order. */
 void sch__homes_add(struct sch_homes *homes, struct sch_tenant *tenant, bool is_added);
+/* Call this for any other change to a TENANT that is a run. */
+void sch__note_tenant(struct sch_homes *homes, struct sch_tenant *tenant);
+/* For homes_open.c: the same sums without that note, and those of the borrowers. SIGN is 1 or -1. */
+void sch__count_tenant(struct sch_homes *homes, struct sch_tenant *tenant, int sign);
+void sch__count_borrower(struct sch_homes *homes, const struct sch_tenant *tenant, int sign);
+/* Whether the holders on N own more than all of it, or use more than they own. */
+bool sch__is_overcommitted(const struct sch_homes *homes, const struct sch_node *n);
+/* Stores what the tenants at and below HOLDER use of N. */
+void sch__use_of_home(const struct sch_homes *homes, const struct sch_quota_holder *holder,
+		      const struct sch_node *n, int64_t ret[SCH_USE_KINDS]);
+/* Sorts the oldest run first. */
+void sch__sort_by_age(struct sch_tenant **runs, size_t count);
+/* All runs in that order, in the ledger's arena. There are homes->cache->runs.count. */
+struct sch_tenant **sch__runs_by_age(const struct sch_homes *homes);
 
 /* ---- binding ---- */
 
@@ -124,6 +183,10 @@ uint32_t sch__level_of(const struct sch_tenant *tenant);
 typedef bool sch_tenant_fits(void *arg, struct sch_tenant *tenant, const struct sch_quota_holder *holder);
 bool sch__move_run(struct sch_homes *homes, const struct sch_job *job, uint32_t level, sch_tenant_fits *fits,
 		   void *arg);
+/* Two such functions, whose ARG is the homes. The first keeps the shares of the row. The second is for a run that refuses to borrow,
+ * and stays safe if it has started before the quotas, or under others. It binds what it can, and at least what it uses. */
+sch_tenant_fits sch__fits_as_stored, sch__fits_by_force;
+bool sch__has_too_many_homes(const struct sch_homes *homes, const struct sch_quota_holder *holder);
 /* A team binds its homes whatever its department has bound. This makes borrowers of the department's youngest tenants, until
  * it has no more homes than its quota fills. */
 void sch__trim_departments(struct sch_homes *homes);

@@ -227,13 +227,13 @@ static bool *find_pending(const struct sch_ledger *ledger)
 	bool *has_pending = mu_arena_alloc(ledger->arena, tree->holder_count);
 
 	for (uint32_t i = 0; i < ledger->st->part_count; i++) {
-		const struct mu_map *jobs = &ledger->st->part[i]->by_assoc;
-		uint8_t key[SCH_QUOTA_QUEUE_KEY] = {0};
+		struct mu_map_walk walk;
+		uint64_t key = 0;
 
-		for (const struct sch_job *job;
-		     (job = sch__quota_next_queued(jobs, key, SCH_QUOTA_KEY_ACCOUNT));)
-			for (const struct sch_quota_holder *holder = sch__ledger_leaf(ledger, job); holder;
-			     holder = holder->parent)
+		mu_map_walk_from_u64(&walk, &ledger->st->part[i]->classes, 0);
+		for (const struct sch_job_class *class; (class = mu_map_walk_next_u64(&walk, &key));)
+			for (const struct sch_quota_holder *holder = sch__ledger_leaf(ledger, class->first);
+			     holder; holder = holder->parent)
 				has_pending[holder->index] = true;
 	}
 	return has_pending;
@@ -339,6 +339,7 @@ static struct sch_ledger *open_for(enum purpose purpose, const struct sch_state 
 	ledger->only_gpu_type = mu_arena_alloc(arena, (st->part_count + 1) * sizeof(*ledger->only_gpu_type));
 	ledger->leaves = mu_arena_alloc(arena, KNOWN_LEAVES * sizeof(*ledger->leaves));
 	ledger->gpu_parts = mu_arena_alloc(arena, tree->holder_count * sizeof(*ledger->gpu_parts));
+	ledger->safe = sch__ledger_table(ledger);
 	find_capacity(ledger, purpose != FOR_RELEASED_RULE, all);
 	const bool *has_pending = ledger->has_shares ? find_pending(ledger) : NULL;
 
@@ -592,10 +593,11 @@ bool sch__ledger_has_room(const struct sch_ledger *ledger, const struct sch_quot
 			  const struct sch_quota_load *load)
 {
 	const struct sch_ledger_entry *entry = sch__ledger_at(ledger, holder);
+	const int64_t *safe = sch__ledger_row(ledger, ledger->safe, holder);
 	uint32_t counted = counted_tres(ledger, holder, load);
 
 	for (uint32_t t = 0; t < ledger->tree->tres_count; t++)
-		if (sch__has_tres(counted, t) && entry[t].safe + load->amount[t] > entry[t].quota)
+		if (sch__has_tres(counted, t) && safe[t] + load->amount[t] > entry[t].quota)
 			return false;
 	return sch__ledger_fits_idle(ledger, holder, load);
 }

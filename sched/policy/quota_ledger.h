@@ -16,7 +16,6 @@ struct sch_ledger_entry {
 	    quota; /* effective; of the root: what the nodes in service have, and what jobs hold of the others */
 	int64_t share; /* with share_idle: the quota and its part of what others leave idle */
 	int64_t used, pinned;
-	int64_t safe;		      /* of USED: by the jobs on its homes; see homes.h */
 	int64_t staying;	      /* held by the running jobs of the state that are not leaving */
 	int64_t kept_below;	      /* idle, and not lent by the holders below it */
 	int64_t kept;		      /* the same with its own LendTRES */
@@ -36,7 +35,8 @@ struct sch_ledger {
 	uint32_t *only_gpu_type;		 /* by the order of partitions; see sch__ledger_estimate */
 	int64_t *lent;				 /* see borrowing.c */
 	struct sch_known_leaf *leaves;		 /* the latest answers of sch__ledger_leaf */
-	struct sch_homes *homes;		 /* NULL until sch__homes_open */
+	struct sch_homes *homes;		 /* NULL until they are opened; see homes.h */
+	int64_t *safe; /* a table of what the jobs on each holder's homes use; zeros without HOMES */
 
 	/* For the rules of earlier releases, in released_*.c: */
 	bool is_for_signals, counts_nodes, knows_gpu_parts;

@@ -241,8 +241,6 @@ void sch__quota_setup(struct sch_state *st)
 	for (uint32_t i = 0; i < st->accounts.tree_count; i++)
 		numbers |= quota_numbers(st->accounts.tree[i]);
 	if (!numbers) {
-		for (uint32_t i = 0; i < st->part_count; i++)
-			mu_map_clear(&st->part[i]->by_assoc);
 		sch__quota_tree_free(st);
 		return;
 	}
@@ -251,7 +249,7 @@ void sch__quota_setup(struct sch_state *st)
 	sch__quota_tree_clear(st, st->accounts.quotas);
 	build(st, numbers);
 	count_running_jobs(st);
-	if (is_first && !st->loading)
+	if (is_first && !st->loading) /* Old logs count on the work that this takes. */
 		sch__queues_rebuild(st);
 }
 

@@ -29,6 +29,7 @@ struct sch_features {
 struct sch_shape {
 	uint32_t refs, id; /* id: dense, for per-pass tables */
 	struct mu_hash key;
+	uint64_t family[2];    /* the same for shapes that differ only in CPUS_PER_TASK and MEM_MIB */
 	struct sch_str **part; /* in the order asked */
 	uint32_t part_count;
 	struct sch_part *first; /* of those, the first that exists; NULL: none */

@@ -112,14 +112,12 @@ struct sch_part {
 	Mu__PartitionRow *row;
 	uint32_t order;
 	enum sch_part_state state;
-	struct mu_bits nodes;	 /* by rank */
-	struct mu_map queue;	 /* waiting jobs by sch__queue_key */
-	struct mu_map own_keys;	 /* by job id: its key in queue, where that is not its queue_key */
-	struct mu_map by_assoc;	 /* the same jobs, if there are quotas; see sched/state/account_quota.h */
-	struct mu_map unsettled; /* those of them, first here, whose reason a pass must look at */
-	uint32_t first_count;	 /* waiting jobs whose first partition this is */
-	uint32_t by_reason[SCH_REASONS]; /* of those, by reason */
-	uint32_t job_refs;		 /* jobs that have not ended and name it */
+	struct mu_bits nodes;	/* by rank */
+	struct mu_map queue;	/* waiting jobs by sch__queue_key */
+	struct mu_map own_keys; /* by job id: its key in queue, where that is not its queue_key */
+	/* See sched/state/job_class.h. CLASSES goes by the keys of their first jobs, and CLASS_OF_JOB by job ID. */
+	struct mu_map classes, class_by_key, class_of_job;
+	uint32_t job_refs;  /* jobs that have not ended and name it */
 	uint32_t points;    /* of priority, that the queue's keys count for being in this partition */
 	uint64_t total[32]; /* of its nodes, by TRES number; only if priorities weigh TRES */
 };

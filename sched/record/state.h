@@ -20,6 +20,7 @@
 #include "sched/sched.h"
 #include "sched/record/account_types.h"
 #include "sched/record/answer_table.h"
+#include "sched/record/job_class_types.h"
 #include "sched/record/job_types.h"
 #include "sched/record/need_types.h"
 #include "sched/record/node_types.h"
@@ -83,12 +84,13 @@ struct sch_scratch {
 		Mu__JobSpec *decoded;
 	} loaded_spec; /* of the job row that was loaded last */
 	struct sch_timeline_cache *timeline;
+	struct sch_homes_cache *homes;
 	struct sch_resv_index *resv_index;
 	struct sch_resv_summary resvs;
 	struct sch_wide_orders wide_orders;
 	struct sch_demand_cache *demands; /* only during a slice; see sched/state/demand.h */
 	uint64_t quiet_pos; /* position at which decide last had nothing to say */
-	enum sch_shortcuts shortcuts;
+	bool wakes_everything; /* see sch_wake_everything */
 };
 
 enum { SCH_NAME_KEY_BYTES = 20 }; /* be32 uid, 8 bytes of the name's hash, be32 order of arrival, be32 id */
@@ -208,7 +210,7 @@ static inline bool sch__since(const struct sch_state *st, uint32_t level)
 
 static inline bool sch__takes_shortcuts(const struct sch_state *st)
 {
-	return st->scratch->shortcuts != SCH_SHORTCUTS_OFF;
+	return !st->scratch->wakes_everything;
 }
 
 /* The event being folded. */

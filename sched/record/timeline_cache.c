@@ -24,11 +24,15 @@ void sch__timeline_cache_drop(const struct sch_state *st)
 	drop_resv_index(st);
 	if (!cache)
 		return;
-	for (uint32_t r = 0; r < cache->node_count; r++)
+	for (uint32_t r = 0; r < cache->node_count; r++) {
 		free(cache->storage[r].end);
+		free(cache->occupants[r].v);
+	}
 	for (uint64_t id = 0; mu_map_next_u64(&cache->plans, 0, &id);)
 		drop_plans(cache, id);
 	free(cache->storage);
+	free(cache->occupants);
+	mu_bits_free(&cache->with_leaving);
 	free(cache->first);
 	free(cache->gpus);
 	free(cache->gpus_usec);

@@ -1,5 +1,5 @@
 /* sched/record/timeline_cache.h: what timelines keep between slices: for each node, which resources its jobs release
- * and when, and which GPUs are free; for each planned job, its nodes.
+ * and when, which GPUs are free, and what its jobs would lose; for each planned job, its nodes.
  *
  * A change to a node or to one of its jobs marks the node, and sched/select/timeline_update.c rebuilds the marked ones.
  * The contents depend on the rows alone and cost no steps, so a decision is the same with an empty cache. */
@@ -40,6 +40,31 @@ struct sch_cached_plan {
 	struct sch_pick pick[];
 };
 
+/* What a running job has of one node, and what it would lose. A search for victims reads these for many nodes, so they are small. */
+struct sch_occupant {
+	const struct sch_str *qos, *partition;
+	int64_t unsaved_since_usec, exempt_until_usec;
+	uint32_t mem_mib, cpus;
+	uint32_t size, nodes; /* of the whole job */
+	uint32_t priority;
+	int32_t nice;
+	uint16_t gpus;
+	uint8_t reclaims;
+	bool is_in_reservation : 1;
+	/* Under quotas, by the rows: */
+	bool has_holding : 1, has_guarantee : 1, is_pinned : 1;
+	bool is_safe : 1;      /* nobody may reclaim it */
+	bool is_protected : 1; /* only its own account may preempt it, and it is on that account's homes */
+};
+
+/* Of one node: what it has, and the jobs that are not leaving. */
+struct sch_occupants {
+	struct sch_occupant *v;
+	uint32_t count, cap;
+	uint32_t cpus, gpus;
+	uint64_t mem_mib;
+};
+
 enum { SCH_GPU_CLASSES = 8 };
 
 struct sch_timeline_cache {
@@ -49,6 +74,8 @@ struct sch_timeline_cache {
 	/* By rank: no sooner than this do running jobs leave one more GPU than the index. INT64_MAX: never. */
 	int64_t (*gpus_usec)[SCH_GPU_CLASSES];
 	struct sch_end_storage *storage; /* by rank */
+	struct sch_occupants *occupants; /* by rank */
+	struct mu_bits with_leaving;	 /* nodes with a job that has ended, or is preempted */
 	uint32_t node_count;
 	struct mu_bits stale;
 	struct mu_map plans; /* struct sch_cached_plan by job ID */

@@ -8,9 +8,6 @@
 enum { GPU_CLASSES = SCH_GPU_CLASSES, IDLE_CLASS = GPU_CLASSES, FIRST_CPU_CLASS = IDLE_CLASS + 1 };
 enum { DELTAS_PER_STEP = 32 };
 
-/* More than any node has, and small enough to be added up over all nodes. */
-#define PLENTY (INT64_C(1) << 40)
-
 /* A span of time in which nothing changes on a node. It lasts until the next one begins. */
 struct segment {
 	int64_t from_usec;
@@ -42,7 +39,7 @@ static int64_t product(uint64_t a, uint64_t b)
 {
 	uint64_t result;
 
-	return __builtin_mul_overflow(a, b, &result) || result > PLENTY ? PLENTY : (int64_t)result;
+	return __builtin_mul_overflow(a, b, &result) || result > SCH_PLENTY ? SCH_PLENTY : (int64_t)result;
 }
 
 /* ---- what a job needs ---- */
@@ -197,7 +194,7 @@ bool sch__free_in_room(const struct sch_state *st, const struct sch_minimum *lea
 	const Mu__NodeRow *row = n->row;
 	/* Jobs may hold more memory than a node has if it declares none, or if memory is not consumable. */
 	int64_t mem_mib =
-	    st->config.memory && row->real_memory_mib ? product(row->real_memory_mib, 1) : PLENTY;
+	    st->config.memory && row->real_memory_mib ? product(row->real_memory_mib, 1) : SCH_PLENTY;
 
 	*ret = (struct sch_amounts){.cpus = (int64_t)(least->system_cpus ? row->cpus : n->cpu_end) -
 					    (room->stack ? 0 : room->cpus),

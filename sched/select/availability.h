@@ -13,6 +13,9 @@ struct sch_amounts {
 	int64_t devices; /* of sch_minimum.device */
 };
 
+/* More than any node has, and small enough to be added up over all nodes. */
+#define SCH_PLENTY (INT64_C(1) << 40)
+
 /* The least that a job needs. */
 struct sch_minimum {
 	struct sch_amounts node, total;

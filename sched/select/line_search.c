@@ -244,8 +244,7 @@ static bool offers_suffice(const struct sweep *w)
 	       sch__amounts_cover(&w->free, &least->total);
 }
 
-/* How many nodes of the job must be on one leaf switch or base block; 0 if no such rule applies. */
-static uint32_t leaf_unit(const struct sch_need *need, const struct sch_minimum *least)
+uint32_t sch__leaf_unit(const struct sch_need *need, const struct sch_minimum *least)
 {
 	const struct sch_topology *t = need->topology;
 	uint32_t base_size = t->block_size_count ? t->block_size[0] : 0;
@@ -424,7 +423,7 @@ int64_t sch__line_earliest(struct sch_line *line, const struct sch_search *searc
 			  .size_class = sch__size_class(search->least),
 			  .pick = pick,
 			  .required_missing = mu_bits_count(search->required),
-			  .unit = leaf_unit(search->need, search->least),
+			  .unit = sch__leaf_unit(search->need, search->least),
 			  .spacing_usec = line->st->config.bf_resolution_usec};
 
 	*ret_count = 0;

@@ -20,6 +20,9 @@ uint32_t sch__line_choose(struct sch_line *line, const struct sch_search *search
 bool sch__line_holds(struct sch_line *line, const struct sch_search *search, const struct sch_plan *plan,
 		     int64_t from_usec, int64_t until_usec);
 
+/* How many nodes of the job must be on one leaf switch or base block; 0 if no such rule applies. */
+uint32_t sch__leaf_unit(const struct sch_need *need, const struct sch_minimum *least);
+
 /* The earliest start within RANGE, with its nodes in PICK; 0 if there is none.
  *
  * It goes through the nodes' offers in order of time, and runs node selection only when enough of them overlap. After

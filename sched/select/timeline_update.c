@@ -6,6 +6,7 @@
 
 #include "sched/gres/gpu_index.h"
 #include "sched/gres/gpu_shares.h"
+#include "sched/select/occupants.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
@@ -50,6 +51,7 @@ static void reset_node(struct sch_timeline_cache *cache, const struct sch_node *
 	free(s->end);
 	*s = (struct sch_end_storage){n, n->hold_count ? zeroed(n->hold_count, each) : NULL, 0};
 	cache->first[n->rank] = NULL;
+	sch__occupants_reset(cache, n);
 	cache->gpus[n->rank] = free_gpus(n);
 	(cache->gpus[n->rank].whole ? mu_bits_set : mu_bits_clear)(&cache->with_whole, n->rank);
 	(cache->gpus[n->rank].shares ? mu_bits_set : mu_bits_clear)(&cache->with_shares, n->rank);
@@ -122,16 +124,22 @@ static void add_job(const struct sch_state *st, struct sch_timeline_cache *cache
 {
 	const struct sch_part *part = sch__part(st, sch__text(j->partition));
 	uint32_t current = j->run->alloc_count;
+	uint64_t size = 0;
 
+	for (uint32_t i = 0; i < current; i++)
+		if (j->run->alloc[i].node)
+			size += sch__alloc_size(&j->run->alloc[i]);
 	for (uint32_t i = 0; i < current + j->run->left_count; i++) {
 		const struct sch_alloc *a = i < current ? &j->run->alloc[i] : &j->run->left[i - current];
 
 		if (!a->node || a->lost || !mu_bits_test(&cache->stale, a->node->rank))
 			continue;
-		if (i < current && j->state == JOB_RUNNING)
+		if (i < current && j->state == JOB_RUNNING) {
 			add_end(cache, j, part, a, sch__line_end_usec(j));
-		else if (is_completing(j, a))
+			sch__occupants_add(st, cache, j, a, size);
+		} else if (is_completing(j, a)) {
 			add_end(cache, j, part, a, 0);
+		}
 	}
 }
 
@@ -185,6 +193,7 @@ static struct sch_timeline_cache *open_cache(const struct sch_state *st)
 	cache->first = zeroed(st->node_count + 1, sizeof(cache->first[0]));
 	cache->gpus = zeroed(st->node_count + 1, sizeof(cache->gpus[0]));
 	cache->gpus_usec = zeroed(st->node_count + 1, sizeof(cache->gpus_usec[0]));
+	cache->occupants = zeroed(st->node_count + 1, sizeof(cache->occupants[0]));
 	cache->storage = zeroed(st->node_count + 1, sizeof(cache->storage[0]));
 	return cache;
 }

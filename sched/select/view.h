@@ -19,6 +19,7 @@ struct sch_plan {
 	struct sch_rank rank;
 	uint32_t group; /* the ID of the job, or of its first component */
 	bool claim;	/* jobs are preempted for it, so everyone respects it */
+	bool borrows;	/* of a claim: its job would not be safe on those nodes */
 	bool dropped;
 	bool is_new;  /* it was not loaded from the state */
 	bool is_kept; /* the cycle has passed its task */
@@ -62,6 +63,7 @@ struct sch_view {
 	const struct sch_resv *resv;   /* that it would run in; may be NULL */
 	const char *licenses;	       /* that it needs; may be NULL */
 	bool cores_masked;	       /* reserved cores are shown as allocated already */
+	bool is_owner;		       /* it will be safe, and so need not respect the claims that borrow */
 	bool stays;		       /* it could not be reclaimed, and so respects the plans that lend */
 };
 
@@ -121,7 +123,7 @@ static inline bool sch__respects(const struct sch_view *view, const struct sch_p
 	if (plan->group == view->group)
 		return sch__respects_own(view, plan);
 	if (plan->claim || view->plans == SCH_SEE_CLAIMS)
-		return plan->claim;
+		return plan->claim && !(plan->borrows && view->is_owner);
 	if (sch__is_ahead(&plan->rank, &view->rank) || sch__is_firm_against(plan, view))
 		return true;
 	return view->plans == SCH_SEE_UNLESS_OUTRANKED && !sch__outranks(&view->rank, &plan->rank);

@@ -2,6 +2,8 @@
 #include "sched/state/account_quota.h"
 
 #include "proto/base/map_walk.h"
+#include "sched/record/homes_cache.h"
+#include "sched/record/timeline_cache.h"
 
 enum { PAIR_KEY = 12 };
 
@@ -23,6 +25,8 @@ void sch__quota_tree_clear(struct sch_state *st, struct sch_quota_tree *tree)
 	struct mu_map_walk walk;
 	uint64_t start = 0;
 
+	sch__homes_cache_drop(st);
+	sch__timeline_cache_drop(st);
 	mu_map_walk_from_u64(&walk, &tree->by_start, 0);
 	for (struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &start));)
 		free_holding(st, holding);
@@ -150,6 +154,8 @@ void sch__quota_hold(struct sch_state *st, struct sch_job *job, const struct sch
 				    .leaving = job->run->preempt_end_usec || job->run->reclaim.due_usec};
 	uint8_t key[PAIR_KEY];
 
+	sch__homes_cache_mark(st, &job->rec);
+	sch__timeline_cache_mark(st, &job->rec);
 	sch__quota_load(st, job, assoc, demand, &found.load);
 	if (!found.load.leaf || sch__rare(job)->resv)
 		return;
@@ -171,6 +177,7 @@ void sch__quota_release(struct sch_state *st, const struct sch_job *job)
 	struct sch_quota_tree *tree = st->accounts.quotas;
 	uint8_t key[PAIR_KEY];
 
+	sch__homes_cache_mark(st, &job->rec);
 	sch__pair_key(key, job->start_usec, job->id);
 	struct sch_holding *holding = mu_map_del(&tree->by_start, key, sizeof key);
 
@@ -195,33 +202,4 @@ void sch__run_set_homes(struct sch_run *run, const Mu__RunHomes *homes)
 const struct sch_holding *sch__quota_holding(const struct sch_quota_tree *tree, const struct sch_job *job)
 {
 	return job->run ? job->run->holding : NULL;
-}
-
-void sch__quota_index_queued(struct sch_part *part, struct sch_job *job, const struct sch_assoc *assoc,
-			     bool present)
-{
-	uint8_t key[SCH_QUOTA_QUEUE_KEY];
-
-	if (!assoc || !assoc->parent)
-		return;
-	mu_put_be32(key, assoc->parent->row->id);
-	mu_put_be32(key + 4, assoc->row->id);
-	mu_put_be64(key + 8, job->queue_key);
-	if (present)
-		mu_map_put(&part->by_assoc, key, sizeof key, job);
-	else
-		mu_map_del(&part->by_assoc, key, sizeof key);
-}
-
-const struct sch_job *sch__quota_next_queued(const struct mu_map *jobs, uint8_t *key, size_t prefix)
-{
-	const uint8_t *found = NULL;
-	size_t len = 0;
-
-	memset(key + prefix, UINT8_MAX, SCH_QUOTA_QUEUE_KEY - prefix);
-	const struct sch_job *job = mu_map_seek(jobs, key, SCH_QUOTA_QUEUE_KEY, 1, &found, &len);
-
-	if (job)
-		memcpy(key, found, SCH_QUOTA_QUEUE_KEY);
-	return job;
 }

@@ -61,13 +61,6 @@ struct sch_quota_tree {
 	struct mu_map by_start; /* holdings by be64 start, be32 job */
 	struct mu_map leaving;	/* holdings by job ID */
 };
-/* The key of sch_part.by_assoc: be32 ID of the account's association, be32 ID of the job's own, be64 queue key. */
-enum {
-	SCH_QUOTA_KEY_ACCOUNT = 4,
-	SCH_QUOTA_KEY_ASSOC = 8,
-	SCH_QUOTA_QUEUE_KEY = 16
-}; /* bytes of such a key */
-
 /* Frees the holders and holdings. */
 void sch__quota_tree_clear(struct sch_state *st, struct sch_quota_tree *tree);
 /* Frees the state's tree, if it has one. */
@@ -94,15 +87,9 @@ void sch__quota_load(const struct sch_state *st, const struct sch_job *job, cons
 void sch__quota_hold(struct sch_state *st, struct sch_job *job, const struct sch_assoc *assoc,
 		     const struct sch_demand *demand, int64_t end_usec);
 void sch__quota_release(struct sch_state *st, const struct sch_job *job);
-void sch__quota_index_queued(struct sch_part *part, struct sch_job *job, const struct sch_assoc *assoc,
-			     bool present);
 
 /* Stores a copy of HOMES, which may be NULL. */
 void sch__run_set_homes(struct sch_run *run, const Mu__RunHomes *homes);
-
-/* The first job of JOBS, which is a sch_part.by_assoc, after all keys that begin with the PREFIX bytes
- * of KEY. Stores its key there. NULL at the end. A key of zeros is ahead of all. */
-const struct sch_job *sch__quota_next_queued(const struct mu_map *jobs, uint8_t *key, size_t prefix);
 
 /* NULL if JOB does not run, or quotas do not apply to it. */
 const struct sch_holding *sch__quota_holding(const struct sch_quota_tree *tree, const struct sch_job *job);

@@ -2,7 +2,9 @@
  * The cluster's row changes with every entry: its hash is added when somebody asks, never kept in the sum. */
 #include "sched/state/digest.h"
 #include "sched/interim_rows.h"
+#include "sched/record/homes_cache.h"
 #include "sched/record/timeline_cache.h"
+#include "sched/state/job_class.h"
 #include "sched/row_hash.h"
 #include "sched/state/rows.h"
 #include "sched/record/state.h"
@@ -149,8 +151,11 @@ void sch__flush(struct sch_state *st, bool entry_done, struct sch_changes *chang
 	bool frees_deferred = false;
 
 	for (size_t i = 0; i < st->touched_count; i++) {
-		if (st->touched[i]->kind == SCH_ROW_JOB)
+		if (st->touched[i]->kind == SCH_ROW_JOB) {
 			sch__user_load_update(st, (struct sch_job *)st->touched[i]);
+			sch__class_follow(st, (struct sch_job *)st->touched[i]);
+		}
+		sch__homes_cache_mark(st, st->touched[i]);
 		if (!entry_done && is_wide_job(st->touched[i]))
 			sch__timeline_cache_defer(st);
 		else

@@ -17,6 +17,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
 #include "sched/state/idle_mark.h"
+#include "sched/state/job_class.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/launch_retry.h"
 #include "sched/state/licence.h"
@@ -32,63 +33,23 @@
 
 enum { PURGE_PER_SUBMISSION = 16 };
 
-/* Reasons that a pass leaves alone when the job is behind a blocked one. */
-bool sch__reason_settled(uint32_t reason)
-{
-	switch (reason) {
-	case REASON_None:
-	case REASON_Resources:
-	case REASON_ReservationDeleted:
-	case REASON_PartitionDown:
-	case REASON_PartitionInactive:
-	case REASON_BeginTime:
-	case REASON_JobHeldUser:
-	case REASON_JobHeldAdmin:
-	case REASON_launch_failed_requeued_held:
-		return false;
-	default:
-		return true;
-	}
-}
-
 struct sch_part *sch__first_part(const struct sch_state *st, const struct sch_job *j)
 {
 	return j->shape ? j->shape->first : NULL;
 }
 
-static void first_in(struct sch_part *p, struct sch_job *j)
-{
-	p->by_reason[j->reason]++;
-	if (!sch__reason_settled(j->reason))
-		mu_map_put_u64(&p->unsettled, j->queue_key, j);
-}
-
-static void first_out(struct sch_part *p, struct sch_job *j)
-{
-	assert(p->by_reason[j->reason] > 0);
-	p->by_reason[j->reason]--;
-	if (!sch__reason_settled(j->reason))
-		mu_map_del_u64(&p->unsettled, j->queue_key);
-}
-
 void sch__reason(struct sch_state *st, struct sch_job *j, uint32_t reason, const char *detail)
 {
 	assert(reason < SCH_REASONS);
-	struct sch_part *p = j->queued ? sch__first_part(st, j) : NULL;
-	if (p)
-		first_out(p, j);
 	j->reason = (uint8_t)reason;
 	j->reason_of = 0;
 	sch__str_set(st, &j->reason_detail, detail);
-	if (p)
-		first_in(p, j);
 }
 
 _Static_assert(sizeof(uintptr_t) >= sizeof(uint64_t), "own_keys holds keys as pointers");
 
 static void into_queues(struct sch_state *st, struct sch_job *j)
 {
-	struct sch_part *first = sch__first_part(st, j);
 	j->queue_key = sch__queue_key(st, j);
 	j->queued = true;
 	j->is_array_retry = j->array && sch__awaits_launch_retry(j);
@@ -100,14 +61,9 @@ static void into_queues(struct sch_state *st, struct sch_job *j)
 			continue;
 		uint64_t key = sch__queue_key_in(st, j, p);
 		mu_map_put_u64(&p->queue, key, j);
-		if (st->accounts.quotas)
-			sch__quota_index_queued(p, j, sch__assoc(st, j->assoc), true);
+		sch__class_add(p, j, key);
 		if (key != j->queue_key)
 			mu_map_put_u64(&p->own_keys, j->id, (void *)(uintptr_t)key);
-	}
-	if (first) {
-		first->first_count++;
-		first_in(first, j);
 	}
 	if (j->reason == REASON_None && !j->plan_start_usec)
 		sch__wake_for_new_job(st);
@@ -175,19 +131,13 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 	j = sch__het_leader(st, j);
 	if (!j || !j->queued)
 		return;
-	struct sch_part *first = sch__first_part(st, j);
-	if (first) {
-		first_out(first, j);
-		first->first_count--;
-	}
 	for (uint32_t i = 0; i < j->shape->part_count; i++) {
 		struct sch_part *p = sch__part(st, j->shape->part[i]->text);
 		if (!p)
 			continue;
 		uint64_t own = p->own_keys.count ? (uintptr_t)mu_map_del_u64(&p->own_keys, j->id) : 0;
 		mu_map_del_u64(&p->queue, own ? own : j->queue_key);
-		if (st->accounts.quotas)
-			sch__quota_index_queued(p, j, sch__assoc(st, j->assoc), false);
+		sch__class_remove(p, j, own ? own : j->queue_key);
 	}
 	if (j->is_array_retry)
 		j->array->retries--;

@@ -8,8 +8,7 @@ void sch__queue_in(struct sch_state *st,
 		   struct sch_job *j); /* by state, priority, reason: queue, begins or nowhere */
 void sch__queue_out(struct sch_state *st, struct sch_job *j);
 void sch__reason(struct sch_state *st, struct sch_job *j, uint32_t reason,
-		 const char *detail); /* touches nothing; keeps counters */
-bool sch__reason_settled(uint32_t reason);
+		 const char *detail); /* touches nothing */
 void sch__due_set(struct sch_state *st, struct sch_job *j);
 /* Adds J, which runs or is suspended, to the tree of quotas, which must exist. sch__due_set does so itself. */
 void sch__count_under_quota(struct sch_state *st, struct sch_job *j);

@@ -8,6 +8,7 @@
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
+#include "sched/state/job_class.h"
 #include "sched/state/resv.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/state/rows.h"
@@ -250,8 +251,7 @@ void sch__rec_free(struct sch_state *st, struct sch_rec *rec)
 		struct sch_part *p = (struct sch_part *)rec;
 		mu_map_clear(&p->queue);
 		mu_map_clear(&p->own_keys);
-		mu_map_clear(&p->by_assoc);
-		mu_map_clear(&p->unsettled);
+		sch__classes_free(p);
 		mu_bits_free(&p->nodes);
 		mu__partition_row__free_unpacked(p->row, NULL);
 		sch__free(st, p, sizeof(*p));

@@ -214,6 +214,24 @@ static struct sch_fact why_no_candidate(const struct survey *s, const struct sch
 	return (struct sch_fact){TRACE_NOT_LOWER, .name = class_of(s, job)};
 }
 
+/* The search has looked only at the jobs on the cheapest nodes. */
+static struct sch_fact why_not_tried(const struct survey *s, struct sch_job *job)
+{
+	const struct sch_found_victims *found = s->found;
+	struct sch_victim v;
+
+	if (job->het_offset || !sch__find_candidate(s->c, found->who.job, found->who.request->need.part,
+						    found->rights.victims, job, &v))
+		return why_no_candidate(s, job);
+	if (!sch__may_take(s->c, &found->rights, &v))
+		return (struct sch_fact){TRACE_BEYOND_BORROWED, .name = sch__text(job->account)};
+	struct sch_victim *both[] = {&v, (struct sch_victim *)s->costliest};
+
+	sch__sort_victims(both, 2, s->order);
+	return both[1] == &v ? why_later(s, &v)
+			     : (struct sch_fact){TRACE_NOT_NEEDED, .detail = work_of(s, &v)};
+}
+
 static void add_other_jobs(const struct survey *s, struct mu_map *done, struct sch_facts *facts)
 {
 	const struct mu_bits *nodes = &s->found->requested;
@@ -223,7 +241,7 @@ static void add_other_jobs(const struct survey *s, struct mu_map *done, struct s
 			struct sch_job *job = s->st->by_rank[r]->hold[i].job;
 
 			if (job->state == JOB_RUNNING && !mu_map_put_u64(done, sch__plan_group(job), job))
-				sch__job_fact(facts, job, why_no_candidate(s, job), TRACE_SPARED_PRIVATE);
+				sch__job_fact(facts, job, why_not_tried(s, job), TRACE_SPARED_PRIVATE);
 		}
 }
 

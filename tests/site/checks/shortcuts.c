@@ -1,19 +1,19 @@
-/* No shortcut of the scheduling cycle changes a decision (sched/sched.h). Before each decision, and whenever the cluster
- * is at rest, the rest of the cycle is decided without the shortcuts, with them, and with those for long queues. */
+/* A class of jobs that sleeps would have got nothing (sch_wake_everything). Before each decision, and whenever the cluster is
+ * at rest, the rest of the cycle is decided with the switch and without it. */
 #include <string.h>
 
 #include "tests/site/checks/check.h"
 
-/* What a cycle does, without its pending reasons and its cost. */
-static Mu__Decided effects_of(struct story *s, enum sch_shortcuts shortcuts, struct mu_arena *arena)
+/* What a cycle does, without its cost. The reasons count once nothing else changes, because any change causes another cycle. */
+static Mu__Decided effects_of(struct story *s, bool wakes_everything, struct mu_arena *arena)
 {
 	uint64_t quiet_pos = s->h.st->scratch->quiet_pos;
 	Mu__Decided effects = MU__DECIDED__INIT;
 	Mu__Event *event = NULL;
 
-	sch_set_shortcuts(s->h.st, shortcuts);
+	sch_wake_everything(s->h.st, wakes_everything);
 	sch_decide(s->h.st, UINT32_MAX, arena, &event);
-	sch_set_shortcuts(s->h.st, SCH_SHORTCUTS_ON);
+	sch_wake_everything(s->h.st, false);
 	s->h.st->scratch->quiet_pos = quiet_pos;
 	if (!event)
 		return effects;
@@ -23,6 +23,10 @@ static Mu__Decided effects_of(struct story *s, enum sch_shortcuts shortcuts, str
 	KEEP(preempt);
 	KEEP(resume);
 	KEEP(stop);
+	KEEP(homes);
+	if (!effects.n_start && !effects.n_plan && !effects.n_preempt && !effects.n_resume &&
+	    !effects.n_homes)
+		KEEP(reason);
 #undef KEEP
 	return effects;
 }
@@ -50,13 +54,15 @@ static const char *describe(const Mu__Decided *d, struct mu_arena *arena)
 	mu_buf_str(&text, ", plans");
 	for (size_t i = 0; i < d->n_plan; i++)
 		mu_buf_printf(&text, " %u", d->plan[i]->job);
+	mu_buf_str(&text, ", reasons");
+	for (size_t i = 0; i < d->n_reason; i++)
+		mu_buf_printf(&text, " %u=%u", d->reason[i]->job, d->reason[i]->reason);
 	return mu_arena_strdup(arena, (char *)text.data);
 }
 
-static void compare(struct story *s, const Mu__Decided *plain, enum sch_shortcuts shortcuts,
-		    struct mu_arena *arena)
+static void compare(struct story *s, const Mu__Decided *plain, struct mu_arena *arena)
 {
-	Mu__Decided quick = effects_of(s, shortcuts, arena);
+	Mu__Decided quick = effects_of(s, false, arena);
 	const char *what = "plans";
 
 	if (are_equal(plain, &quick))
@@ -65,24 +71,10 @@ static void compare(struct story *s, const Mu__Decided *plain, enum sch_shortcut
 		what = "victims";
 	else if (plain->n_start != quick.n_start)
 		what = "starts";
-	check_fail(s, "shortcuts%s change the %s: %s; without them %s",
-		   shortcuts == SCH_SHORTCUTS_EAGER ? " for long queues" : "", what, describe(&quick, arena),
+	else if (plain->n_reason || quick.n_reason)
+		what = "reasons";
+	check_fail(s, "shortcuts change the %s: %s; without them %s", what, describe(&quick, arena),
 		   describe(plain, arena));
-}
-
-/* A slice that is given up at any point leaves nothing behind that changes the next try. */
-static void abandon(struct story *s, const Mu__Decided *logged, struct mu_arena *arena)
-{
-	Mu__Event *first = NULL, *event = NULL;
-
-	if (!logged->steps || logged->basis != sch_pos(s->h.st))
-		return;
-	sch_decide(s->h.st, logged->budget, arena, &first);
-	if (sch_try_decide(s->h.st, logged->budget, logged->basis * 7919 % logged->steps, arena, &event))
-		check_fail(s, "a slice of %u steps was not given up at fewer", logged->steps);
-	sch_decide(s->h.st, logged->budget, arena, &event);
-	if (!first || !event || !are_equal(first->decided, event->decided))
-		check_fail(s, "a slice that was given up has changed the next one");
 }
 
 static void before(struct story *s, void *self, const struct check_entry *entry)
@@ -91,12 +83,11 @@ static void before(struct story *s, void *self, const struct check_entry *entry)
 
 	if (entry->event->kind_case != MU__EVENT__KIND_DECIDED)
 		return;
-	Mu__Decided plain = effects_of(s, SCH_SHORTCUTS_OFF, &arena);
+	Mu__Decided plain = effects_of(s, true, &arena);
 
-	compare(s, &plain, SCH_SHORTCUTS_ON, &arena);
-	compare(s, &plain, SCH_SHORTCUTS_EAGER, &arena);
-	abandon(s, entry->event->decided, &arena);
+	compare(s, &plain, &arena);
 	check_count(s, "cycles-compared", 1);
+	check_count(s, "reasons-compared", plain.n_reason);
 	check_count(s, "victims-compared", plain.n_preempt);
 }
 
@@ -109,7 +100,7 @@ static void at_rest(struct story *s, void *compared_pos)
 	if (*pos == sch_pos(s->h.st))
 		return;
 	*pos = sch_pos(s->h.st);
-	Mu__Decided plain = effects_of(s, SCH_SHORTCUTS_OFF, &arena);
+	Mu__Decided plain = effects_of(s, true, &arena);
 
 	if (plain.n_start || plain.n_preempt || plain.n_resume || plain.n_stop)
 		check_fail(s, "the scheduler is at rest, but a cycle without shortcuts acts: %s",

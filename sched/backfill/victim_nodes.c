@@ -1,0 +1,521 @@
+/* sched/backfill/victim_nodes.c: see victim_nodes.h. */
+#include "sched/backfill/victim_nodes.h"
+
+#include "proto/base/min_max.h"
+#include "sched/backfill/free_nodes.h"
+#include "sched/backfill/memo.h"
+#include "sched/job/preempt.h"
+#include "sched/policy/homes.h"
+#include "sched/state/account.h"
+#include "sched/state/plan.h"
+
+enum { KNOWN_CLASSES = 16, NODES_PER_STEP = 4, OFFERS_PER_STEP = 32 };
+
+/* ---- who gives way ---- */
+
+/* The running jobs of one QOS and partition. */
+struct running_class {
+	const struct sch_str *qos, *partition;
+	struct sch_class_terms terms;
+};
+
+/* Whom one kind of job may take. */
+struct preemptor {
+	struct sch_cycle *c;
+	const struct sch_job *job;
+	const struct sch_part *part;
+	const struct sch_timeline_cache *cache;
+	const struct mu_bits *homes; /* of its account; may be NULL */
+	bool takes_borrowers, takes_lower;
+	struct running_class known[KNOWN_CLASSES];
+	uint32_t known_count;
+};
+
+static void preemptor_init(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			   enum sch_victim_kind victims, struct preemptor *ret)
+{
+	bool wants_lower = victims == SCH_LOWER_JOBS || victims == SCH_BORROWING_AND_LOWER_JOBS;
+
+	ret->c = c;
+	ret->job = job;
+	ret->part = part;
+	ret->cache = sch__cycle_cache(c);
+	ret->takes_borrowers = sch__reclaims(victims);
+	ret->takes_lower = wants_lower && sch__may_have_lower_jobs(c->st, job, part);
+	ret->homes = NULL;
+	if (c->ledger && ret->takes_lower)
+		ret->homes = &c->ledger->homes->of[sch__ledger_leaf(c->ledger, job)->index].nodes;
+	ret->known_count = 0;
+}
+
+/* The same for all jobs that take the same victims, as far as their QOS and partitions tell. */
+static uint64_t key_of(const struct preemptor *p)
+{
+	uint64_t lower =
+	    p->c->st->config.preempt_by == SCH_BY_QOS ? (uintptr_t)p->job->qos : sch__tier(p->part);
+
+	return (p->takes_lower ? lower << 2 | 2 : 0) | p->takes_borrowers;
+}
+
+static const struct sch_class_terms *terms_of(struct preemptor *p, const struct sch_occupant *occupant)
+{
+	for (uint32_t i = 0; i < MU_MIN(p->known_count, (uint32_t)KNOWN_CLASSES); i++)
+		if (p->known[i].qos == occupant->qos && p->known[i].partition == occupant->partition)
+			return &p->known[i].terms;
+	struct running_class *class = &p->known[p->known_count++ % KNOWN_CLASSES];
+
+	*class = (struct running_class){
+	    occupant->qos, occupant->partition,
+	    sch__class_terms(p->c->st, occupant->qos, occupant->partition, p->job, p->part)};
+	return &class->terms;
+}
+
+static bool is_reclaimable(const struct preemptor *p, const struct sch_occupant *occupant)
+{
+	return p->takes_borrowers && !occupant->is_safe && !occupant->is_in_reservation;
+}
+
+static bool is_lower(struct preemptor *p, const struct sch_occupant *occupant, bool is_home)
+{
+	return p->takes_lower && !occupant->is_in_reservation && (is_home || !occupant->is_protected) &&
+	       terms_of(p, occupant)->how != SCH_PREEMPT_OFF;
+}
+
+static struct sch_amounts all_of(const struct sch_cycle *c, const struct sch_occupants *node)
+{
+	/* Jobs may hold more memory than a node has if it declares none, or if memory is not consumable. */
+	bool counts_memory = c->st->config.memory && node->mem_mib;
+
+	return (struct sch_amounts){node->cpus, node->gpus,
+				    .mem_mib = counts_memory ? (int64_t)node->mem_mib : SCH_PLENTY};
+}
+
+static void add_occupant(struct sch_amounts *sum, const struct sch_occupant *occupant, int sign)
+{
+	sch__amounts_add(
+	    sum, &(struct sch_amounts){occupant->cpus, occupant->gpus, .mem_mib = occupant->mem_mib}, sign);
+}
+
+/* ---- nodes that differ from their occupants ---- */
+
+static void add_nodes_of_run(const struct sch_job *job, struct mu_bits *nodes)
+{
+	for (uint32_t i = 0; i < job->run->alloc_count; i++)
+		if (job->run->alloc[i].node)
+			mu_bits_set(nodes, job->run->alloc[i].node->rank);
+}
+
+/* Any job may be gone there: the nodes of this slice's victims, of idle jobs, and of those that are no longer safe. */
+static const struct mu_bits *unknown_nodes(struct sch_cycle *c)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	if (c->knows_vacated)
+		return &c->vacated;
+	c->knows_vacated = true;
+	mu_map_walk_from_u64(&walk, &c->st->idle_gpus, 0);
+	for (const struct sch_job *job; c->has_idle_victims && (job = mu_map_walk_next_u64(&walk, &id));)
+		add_nodes_of_run(job, &c->vacated);
+	for (const struct sch_tenant *tenant = c->ledger ? c->ledger->homes->changed : NULL; tenant;
+	     tenant = tenant->next)
+		if (tenant->is_run && tenant->job->run->homes && tenant->holder != tenant->leaf)
+			add_nodes_of_run(tenant->job, &c->vacated);
+	return &c->vacated;
+}
+
+/* ---- what the nodes can offer ---- */
+
+struct offer {
+	uint32_t rank;
+	bool is_idle;
+	struct sch_amounts free;
+};
+
+struct offers {
+	struct offer *v; /* NULL until they are known */
+	uint32_t count;
+	struct sch_lower_jobs lower;
+};
+
+static void note_lower_job(const struct preemptor *p, const struct sch_occupant *occupant, uint32_t rank,
+			   struct sch_lower_jobs *lower)
+{
+	const struct sch_ledger *ledger = p->c->ledger;
+
+	if (occupant->has_guarantee)
+		return;
+	lower->count++;
+	mu_bits_set(&lower->nodes, rank);
+	if (ledger && (occupant->is_pinned ||
+		       !(occupant->has_holding || mu_bits_test(&ledger->homes->with_quota, rank))))
+		lower->has_unreclaimable = true;
+}
+
+static void find_offers(struct preemptor *p, const struct mu_bits *nodes, bool are_homes, struct offers *ret)
+{
+	struct sch_cycle *c = p->c;
+	uint32_t node_count = mu_bits_count(nodes);
+
+	ret->v = mu_arena_reserve(c->arena, (node_count + 1) * sizeof(*ret->v));
+	if (!are_homes)
+		ret->lower.nodes = sch__cycle_bits(c);
+	for (uint32_t r = 0; (r = mu_bits_next(nodes, r)) != UINT32_MAX; r++) {
+		const struct sch_occupants *node = &p->cache->occupants[r];
+		struct offer offer = {r, .is_idle = true, .free = all_of(c, node)};
+
+		for (const struct sch_occupant *each = node->v; each < node->v + node->count; each++) {
+			if (is_lower(p, each, are_homes)) {
+				if (!are_homes)
+					note_lower_job(p, each, r, &ret->lower);
+			} else if (!is_reclaimable(p, each)) {
+				add_occupant(&offer.free, each, -1);
+				offer.is_idle = false;
+			}
+		}
+		if (offer.free.cpus > 0)
+			ret->v[ret->count++] = offer;
+	}
+	c->steps += node_count / NODES_PER_STEP;
+}
+
+/* Without the jobs that only their own account may preempt. */
+static const struct offers *common_offers(struct preemptor *p)
+{
+	struct offers *offers = SCH_MEMO(p->c, struct offers, SCH_ASK_OFFERS, key_of(p));
+	uint64_t steps_before = p->c->steps;
+
+	if (!offers->v)
+		find_offers(p, &p->c->st->usable, false, offers);
+	p->c->setup += p->c->steps - steps_before; /* Every slice does that again. */
+	return offers;
+}
+
+static const struct offers *offers_of_homes(struct preemptor *p)
+{
+	const struct sch_quota_holder *leaf = sch__ledger_leaf(p->c->ledger, p->job);
+	struct offers *offers = SCH_MEMO(p->c, struct offers, SCH_ASK_OFFERS, key_of(p), leaf->index,
+					 p->c->ledger->homes->of[leaf->index].bindings);
+
+	if (!offers->v)
+		find_offers(p, p->homes, true, offers);
+	return offers;
+}
+
+/* The offers of one partition that are enough for one size class. */
+struct sized_offers {
+	struct sch_free_sum sum;
+	struct mu_bits nodes; /* in the arena */
+};
+
+static const struct sized_offers *offers_for(struct preemptor *p, const struct offers *offers,
+					     uint32_t size_class)
+{
+	struct sized_offers *sized = SCH_MEMO(p->c, struct sized_offers, SCH_ASK_SIZED_OFFERS,
+					      (uintptr_t)offers, (uintptr_t)p->part, size_class);
+	struct sch_minimum least = sch__class_minimum(size_class);
+
+	if (sized->nodes.word)
+		return sized;
+	sized->nodes = sch__cycle_bits(p->c);
+	for (const struct offer *offer = offers->v; offer < offers->v + offers->count; offer++) {
+		bool is_enough = (offer->is_idle || !least.idle) && offer->free.gpus >= least.node.gpus &&
+				 offer->free.cpus >= least.node.cpus;
+
+		if (!is_enough || !mu_bits_test(&p->part->nodes, offer->rank))
+			continue;
+		mu_bits_set(&sized->nodes, offer->rank);
+		sch__sum_add_node(&sized->sum, &offer->free);
+	}
+	p->c->steps += offers->count / OFFERS_PER_STEP;
+	return sized;
+}
+
+bool sch__nodes_without_victims(struct sch_cycle *c, const struct sch_job *job,
+				const struct sch_request *request, enum sch_victim_kind victims,
+				struct mu_bits *ret)
+{
+	const struct sch_part *part = request->need.part;
+	uint32_t size_class = sch__size_class(&request->least);
+	struct preemptor p;
+
+	if (!sch__may_have_victims(c, job, part, victims))
+		return false;
+	preemptor_init(c, job, part, victims, &p);
+	const struct sized_offers *common = offers_for(&p, common_offers(&p), size_class);
+	struct sch_free_sum sum = common->sum;
+
+	mu_bits_copy(ret, &common->nodes);
+	if (p.homes) {
+		const struct sized_offers *own = offers_for(&p, offers_of_homes(&p), size_class);
+
+		mu_bits_or(ret, &own->nodes);
+		sch__sum_add(&sum, &own->sum);
+	}
+	bool has_unknown = mu_bits_intersects(unknown_nodes(c), &request->nodes);
+
+	mu_bits_or(ret, unknown_nodes(c));
+	mu_bits_and(ret, &request->nodes);
+	mu_bits_and(ret, &c->st->usable);
+	return (has_unknown || sch__sum_covers(&sum, &request->least)) &&
+	       mu_bits_count(ret) >= request->least.nodes;
+}
+
+const struct sch_lower_jobs *sch__lower_jobs(struct sch_cycle *c, const struct sch_job *job,
+					     const struct sch_part *part)
+{
+	static const struct sch_lower_jobs none;
+	struct preemptor p;
+
+	preemptor_init(c, job, part, SCH_LOWER_JOBS, &p);
+	return p.takes_lower ? &common_offers(&p)->lower : &none;
+}
+
+/* ---- what a node costs ---- */
+
+/* An estimate for the victims that it takes to make room. Compared field by field. */
+struct price {
+	uint64_t rank, work;
+	uint32_t node;
+};
+
+struct pricing {
+	struct preemptor p;
+	const struct sch_minimum *least;
+	enum sch_victim_order order;
+	struct mu_buf victims; /* struct priced_victim: of one node */
+};
+
+struct priced_victim {
+	const struct sch_occupant *occupant;
+	uint64_t rank, work;
+};
+
+static bool is_cheaper(const struct price *a, const struct price *b)
+{
+	if (a->rank != b->rank)
+		return a->rank < b->rank;
+	return a->work != b->work ? a->work < b->work : a->node < b->node;
+}
+
+static bool may_preempt_now(struct preemptor *p, const struct sch_occupant *occupant, bool is_home)
+{
+	if (!is_lower(p, occupant, is_home))
+		return false;
+	const struct sch_class_terms *terms = terms_of(p, occupant);
+	bool is_exempt = occupant->exempt_until_usec > p->c->st->cluster->last_tick_usec;
+
+	if (terms->needs_lower_priority && occupant->priority >= p->job->priority)
+		return false;
+	return !is_exempt || terms->how == SCH_PREEMPT_SUSPEND;
+}
+
+/* As in victim_list.c. A job on several nodes makes room on as many of them as the search wants. */
+static struct priced_victim price_of(struct pricing *pricing, const struct sch_occupant *occupant)
+{
+	const struct sch_class_terms *terms = terms_of(&pricing->p, occupant);
+	int64_t lost_usec = MU_MAX(pricing->p.c->now_usec - occupant->unsaved_since_usec, SCH_USEC);
+	struct priced_victim victim = {occupant, .rank = terms->lower_rank};
+
+	if (pricing->p.takes_borrowers) {
+		victim.rank = sch__rank_with_nice(terms->reclaim_rank, occupant->nice);
+		lost_usec = MU_MAX(lost_usec, terms->least_run_usec) +
+			    sch__reclaim_protection_usec(occupant->reclaims, terms->least_run_usec);
+	}
+	uint64_t lost_sec = (uint64_t)(lost_usec / SCH_USEC);
+
+	victim.work = occupant->size * lost_sec;
+	if (occupant->nodes > 1)
+		victim.work /= MU_MIN(occupant->nodes, pricing->least->nodes);
+	if (pricing->order == SCH_BY_PRIORITY)
+		victim.work = occupant->priority;
+	else if (pricing->order == SCH_BY_START)
+		victim = (struct priced_victim){occupant, .work = lost_sec};
+	return victim;
+}
+
+static bool is_enough(const struct sch_minimum *least, const struct sch_amounts *free, uint32_t jobs)
+{
+	return !(least->idle && jobs) && free->gpus >= least->node.gpus && free->cpus >= least->node.cpus &&
+	       free->mem_mib >= least->node.mem_mib;
+}
+
+/* The price if the victims up to RANK make room beside JOBS others that leave FREE: that of the cheapest one that is enough, or
+ * else of as many as are needed. UINT64_MAX if they are too few. */
+static uint64_t work_up_to(const struct pricing *pricing, uint64_t rank, struct sch_amounts free,
+			   uint32_t jobs)
+{
+	const struct priced_victim *first = (const void *)pricing->victims.data;
+	const struct priced_victim *end = first + pricing->victims.len / sizeof(*first);
+	const struct sch_minimum *least = pricing->least;
+	struct sch_amounts without = free;
+	uint64_t alone = UINT64_MAX, all = 0;
+	uint32_t left = jobs;
+
+	for (const struct priced_victim *v = first; v < end; v++) {
+		struct sch_amounts one = free;
+
+		if (v->rank > rank)
+			continue;
+		add_occupant(&one, v->occupant, 1);
+		add_occupant(&without, v->occupant, 1);
+		left--;
+		all = pricing->order == SCH_BY_WORK ? all + v->work : MU_MAX(all, v->work);
+		if (is_enough(least, &one, jobs - 1))
+			alone = MU_MIN(alone, v->work);
+	}
+	if (!is_enough(least, &without, left))
+		return UINT64_MAX;
+	int64_t missing = least->node.gpus - free.gpus, gained = without.gpus - free.gpus;
+
+	if (pricing->order == SCH_BY_WORK && 0 < missing && missing < gained && !least->idle)
+		all = all / (uint64_t)gained * (uint64_t)missing;
+	return MU_MIN(alone, all);
+}
+
+/* The lowest rank among the victims that is at least FROM; UINT64_MAX if there is none. */
+static uint64_t next_rank(const struct pricing *pricing, uint64_t from)
+{
+	const struct priced_victim *v = (const void *)pricing->victims.data;
+	uint64_t rank = UINT64_MAX;
+
+	for (size_t i = 0; i < pricing->victims.len / sizeof(*v); i++)
+		if (v[i].rank >= from)
+			rank = MU_MIN(rank, v[i].rank);
+	return rank;
+}
+
+static void add_node(struct pricing *pricing, uint32_t rank, struct sch_node_ranking *ranking)
+{
+	struct preemptor *p = &pricing->p;
+	const struct sch_occupants *node = &p->cache->occupants[rank];
+	struct sch_amounts free = all_of(p->c, node);
+	bool is_home = p->homes && mu_bits_test(p->homes, rank);
+	struct price price = {.node = rank};
+
+	mu_buf_reset(&pricing->victims);
+	for (const struct sch_occupant *each = node->v; each < node->v + node->count; each++) {
+		add_occupant(&free, each, -1);
+		if (!is_reclaimable(p, each) && !may_preempt_now(p, each, is_home))
+			continue;
+		struct priced_victim victim = price_of(pricing, each);
+
+		mu_buf_add(&pricing->victims, &victim, sizeof victim);
+	}
+	if (is_enough(pricing->least, &free, node->count))
+		mu_bits_set(&ranking->without_victims, rank);
+	for (; (price.rank = next_rank(pricing, price.rank)) != UINT64_MAX; price.rank++) {
+		price.work = work_up_to(pricing, price.rank, free, node->count);
+		if (price.work == UINT64_MAX)
+			continue;
+		mu_buf_add(&ranking->heap, &price, sizeof price);
+		return;
+	}
+}
+
+/* ---- the cheapest nodes ---- */
+
+/* The nodes of one leaf switch or block that wait for their group to be complete. */
+struct leaf {
+	uint32_t count; /* with those that need no victims */
+	uint32_t last;	/* 1 + an index into the heap's buffer; the WORK of each has the one before */
+};
+
+static void sift_down(struct price *heap, size_t count, size_t i)
+{
+	struct price moving = heap[i];
+
+	for (size_t child; (child = 2 * i + 1) < count; i = child) {
+		if (child + 1 < count && is_cheaper(&heap[child + 1], &heap[child]))
+			child++;
+		if (!is_cheaper(&heap[child], &moving))
+			break;
+		heap[i] = heap[child];
+	}
+	heap[i] = moving;
+}
+
+static struct leaf *leaf_of(const struct sch_node_ranking *ranking, uint32_t rank)
+{
+	return (struct leaf *)ranking->by_leaf.data + ranking->topology->leaf[rank];
+}
+
+static void count_by_leaf(struct sch_node_ranking *ranking)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	size_t bytes = (ranking->topology->switch_count + 2) * sizeof(struct leaf);
+
+	memset(mu_buf_grow(&ranking->by_leaf, bytes), 0, bytes);
+	mu_bits_copy(&nodes, &ranking->taken);
+	mu_bits_or(&nodes, &ranking->without_victims);
+	for (uint32_t r = 0; (r = mu_bits_next(&nodes, r)) != UINT32_MAX; r++)
+		leaf_of(ranking, r)->count++;
+}
+
+void sch__ranking_init(struct sch_cycle *c, const struct sch_victim_search *search,
+		       struct sch_node_ranking *ret)
+{
+	const struct sch_request *request = search->who->request;
+	enum sch_victim_kind victims = search->scope->rights.victims;
+	struct pricing pricing;
+
+	*ret = (struct sch_node_ranking){.topology = request->need.topology,
+					 .unit = sch__leaf_unit(&request->need, &request->least)};
+	preemptor_init(c, search->who->job, request->need.part, victims, &pricing.p);
+	pricing.least = &request->least;
+	pricing.order = sch__victim_order(c->st, victims);
+	pricing.victims = (struct mu_buf){0};
+	mu_bits_copy(&ret->taken, unknown_nodes(c));
+	mu_bits_or(&ret->taken, &request->required);
+	mu_bits_and(&ret->taken, search->with_room);
+	for (uint32_t r = 0; (r = mu_bits_next(search->with_room, r)) != UINT32_MAX; r++)
+		if (!mu_bits_test(&ret->taken, r))
+			add_node(&pricing, r, ret);
+	mu_buf_free(&pricing.victims);
+	ret->left = (uint32_t)(ret->heap.len / sizeof(struct price));
+	for (size_t i = ret->left / 2; i-- > 0;)
+		sift_down((struct price *)ret->heap.data, ret->left, i);
+	if (ret->unit > 1)
+		count_by_leaf(ret);
+	c->steps += 1 + mu_bits_count(search->with_room) / 2;
+}
+
+void sch__ranking_done(struct sch_node_ranking *ranking)
+{
+	mu_bits_free(&ranking->taken);
+	mu_bits_free(&ranking->without_victims);
+	mu_buf_free(&ranking->heap);
+	mu_buf_free(&ranking->by_leaf);
+}
+
+/* Takes the node at INDEX of the heap's buffer, or leaves it to wait for more on its leaf. */
+static void take(struct sch_node_ranking *ranking, uint32_t index)
+{
+	struct price *price = (struct price *)ranking->heap.data;
+	struct leaf alone = {0};
+	struct leaf *leaf = ranking->unit > 1 ? leaf_of(ranking, price[index].node) : &alone;
+
+	price[index].work = leaf->last;
+	leaf->last = index + 1;
+	if (!mu_bits_test(&ranking->without_victims, price[index].node))
+		leaf->count++;
+	if (ranking->unit > 1 && leaf->count < ranking->unit)
+		return;
+	for (; leaf->last; leaf->last = (uint32_t)price[leaf->last - 1].work, ranking->count++)
+		mu_bits_set(&ranking->taken, price[leaf->last - 1].node);
+}
+
+bool sch__ranking_take(struct sch_node_ranking *ranking, uint32_t count)
+{
+	struct price *heap = (struct price *)ranking->heap.data;
+
+	while (ranking->left && ranking->count < count) {
+		struct price cheapest = heap[0];
+
+		heap[0] = heap[--ranking->left];
+		sift_down(heap, ranking->left, 0);
+		heap[ranking->left] = cheapest;
+		take(ranking, ranking->left);
+	}
+	return ranking->left > 0;
+}

@@ -1,0 +1,41 @@
+/* sched/backfill/victim_nodes.h: finds the nodes on which victims could make room for a job, and which of them cost least.
+ *
+ * It reads the occupants of the timeline cache, and no job. They give an upper bound of what a node can offer without the jobs that
+ * may be reclaimed or preempted. A slice makes one pass over them for each kind of preemptor, and one over the homes of each account.
+ * The search itself (victims.h) then looks only at the jobs on the cheapest nodes. */
+#ifndef SCHED_BACKFILL_VICTIM_NODES_H
+#define SCHED_BACKFILL_VICTIM_NODES_H
+
+#include "sched/backfill/victims.h"
+
+/* Stores in RET the nodes of the partition on which REQUEST of JOB might have room without its VICTIMS. False if they are too few.
+ * Do not call this in a trial that has removed a job. */
+bool sch__nodes_without_victims(struct sch_cycle *c, const struct sch_job *job,
+				const struct sch_request *request, enum sch_victim_kind victims,
+				struct mu_bits *ret);
+
+/* The jobs that PreemptType may let a job preempt, and that no quota guarantees anything. */
+struct sch_lower_jobs {
+	uint64_t count; /* once for each of their nodes */
+	struct mu_bits nodes;
+	bool has_unreclaimable;
+};
+const struct sch_lower_jobs *sch__lower_jobs(struct sch_cycle *c, const struct sch_job *job,
+					     const struct sch_part *part);
+
+/* The nodes of one search, the cheapest first. */
+struct sch_node_ranking {
+	struct mu_bits taken;		/* so far, and those of which it knows too little */
+	struct mu_bits without_victims; /* those that may have room as they are */
+	struct mu_buf heap, by_leaf;
+	const struct sch_topology *topology;
+	uint32_t unit, count, left;
+};
+/* For SEARCH, which has one component and knows where there may be room. */
+void sch__ranking_init(struct sch_cycle *c, const struct sch_victim_search *search,
+		       struct sch_node_ranking *ret);
+void sch__ranking_done(struct sch_node_ranking *ranking);
+/* Takes nodes until it has taken COUNT, in groups that can hold the job. False if none are left then. */
+bool sch__ranking_take(struct sch_node_ranking *ranking, uint32_t count);
+
+#endif
