@@ -146,6 +146,8 @@ class Site:
 
 
 def node_list(nodes):
+    if nodes[-1] - nodes[0] >= len(nodes):
+        return f"n[{','.join(map(str, nodes))}]"
     return f"n[{nodes[0]}-{nodes[-1]}]" if len(nodes) > 1 else f"n{nodes[0]}"
 
 

@@ -1,7 +1,8 @@
 """The three sentences of muster-quotas(7), judged by what the commands show and against a private cluster for each team.
 
-A private cluster has the nodes that the team's quota fills, and no quotas. It is a second runner. To ask whether a job fits on its homes
-without the borrowers, the checker fills those nodes as the team's safe runs fill the homes, and submits the job there."""
+A private cluster has the nodes that the team's quota fills, and no quotas. Like homes, they are not adjacent. It is a second runner.
+To ask whether a job fits on its homes without the borrowers, the checker fills those nodes as the team's safe runs fill the homes, and
+submits the job there."""
 import collections
 import contextlib
 import dataclasses
@@ -103,9 +104,9 @@ def submit_line(site, job):
 class PrivateCluster:
     def __init__(self, shared, account, process):
         self.account, self.nodes = account, max(account.quota // GPUS, 1)
-        nodes = range(1, self.nodes + 1)
+        nodes = range(1, 2 * self.nodes, 2)
         maintenance = [dataclasses.replace(held, nodes=nodes) for held in shared.reservations if len(held.nodes) == shared.nodes]
-        self.site = dataclasses.replace(shared, nodes=self.nodes, partitions=(Partition("main", nodes),), drains=(), minimum_run=0,
+        self.site = dataclasses.replace(shared, nodes=nodes[-1], partitions=(Partition("main", nodes),), drains=(), minimum_run=0,
                                         accounts=(dataclasses.replace(account, quota=None, parent="root"), GUESTS),
                                         reservations=tuple(maintenance), jobs=(*shared.jobs, FILLER))
         self.runner = Scheduler(self.site, process)
@@ -115,7 +116,7 @@ class PrivateCluster:
         """TAKEN has a list of Amounts for each of its first nodes. HALF_NODE stands for the part of another account."""
         fillers = [f"submit user={GUESTS.users[0] if each is HALF_NODE else job.user} --job-name=filler -t1 -wn{node} " +
                    f"-c{each.cpus} --mem={each.memory}" + f" --gres=gpu:{each.gpus}" * bool(each.gpus)
-                   for node, held in enumerate(taken, 1) for each in held]
+                   for node, held in zip(self.site.partitions[0].nodes, taken) for each in held]
         lines, self.runner.now = tick(now - self.runner.now), now
         self.runner.settle([*lines, *fillers])
         is_filled = not self.runner.jobs.pending
