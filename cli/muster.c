@@ -41,7 +41,7 @@
 #include "cli/history/life.h"
 #include "cli/history/logview.h"
 #include "cli/history/slice.h"
-#include "cli/history/services.h"
+#include "cli/history/services_command.h"
 #include "cli/web_link.h"
 #include "cli/history/suspects.h"
 #include "cli/history/undo.h"
@@ -440,7 +440,7 @@ static const struct command {
     {"web", JOBS, "print a link that logs you in to the web page", .run = muster_web},
     {"ssh-proxy", JOBS, "connect ssh, scp or an editor to a job, as a ProxyCommand", .run = muster_ssh_proxy},
     {"forward", JOBS, "forward a port of a job, such as a notebook's, to this host", .run = muster_forward},
-    {"services", JOBS, "list services and the addresses of their ready replicas", .run = muster_services},
+    {"services", JOBS, "list services and their addresses; wait for a release, or roll it back", .run = muster_services},
     {"gpus", JOBS, "show free GPUs, the largest request that can start now, and who holds the rest", .run = muster_gpus},
     {"budget", JOBS, "show what is left of your budgets of GPU-hours and other resources", .run = muster_budget},
     {"forecast", JOBS, "estimate start times from past run times, or score earlier estimates", .run = muster_forecast, .has_period = true},

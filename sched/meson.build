@@ -36,6 +36,8 @@ sched_src = files(
     'apply/gpu_identity.c', 'job/changed.c',
     'import/import.c', 'node/manager.c',
     'backfill/services.c', 'job/evolve_service.c', 'job/service_request.c', 'job/replica_end.c', 'job/restore_hold.c', 'state/service.c',
+    'backfill/replica_victims.c', 'job/replica_report.c', 'job/service_revision.c', 'state/ready_replicas.c',
+    'service/condition.c', 'service/controller.c', 'service/places.c', 'service/release.c', 'service/review.c', 'service/scaling.c', 'service/turns.c',
     'job/state_changes.c',
     'trace/facts.c', 'trace/gpus.c', 'trace/nodes.c', 'trace/queue.c', 'trace/replay.c', 'trace/victims.c',
     'job/time_limit.c', 'job/reported_result.c', 'job/run_outcome.c', 'apply/evolve_end.c', 'released/attempt_ended.c',

@@ -144,6 +144,17 @@ static bool time_limit_wanted(const struct sacct *s, int64_t sec)
 	return comparable_limit(sec) >= comparable_limit(s->limit[0]) && comparable_limit(sec) <= comparable_limit(s->limit[1]);
 }
 
+/* Replicas have the name of their service. */
+static bool is_of_service(const char *services, const Mu__JobRow *j)
+{
+	char id[16];
+
+	if (!j->replica)
+		return false;
+	(void)snprintf(id, sizeof id, "%u", j->replica->service);
+	return cli_in_list(services, id) || cli_in_list(services, cli_job_spec(j)->name);
+}
+
 static bool job_wanted(const struct sacct *s, const Mu__JobRow *j)
 {
 	const Mu__JobSpec *spec = cli_job_spec(j);
@@ -157,6 +168,10 @@ static bool job_wanted(const struct sacct *s, const Mu__JobRow *j)
 	if (!in_range(s->nodes, j->node_count) || !in_range(s->cpus, j->node_count ? j->cpus_total : 0))
 		return false;
 	if (!time_limit_wanted(s, j->time_limit_sec))
+		return false;
+	if (j->service && s->query.n_state && !s->ids)
+		return false;
+	if (cli_args_has(s->args, OPT_acct_service) && !is_of_service(cli_args_value(s->args, OPT_acct_service), j))
 		return false;
 	if (wckeys && !names_wckey(wckeys, spec->wckey))
 		return false;
@@ -467,7 +482,7 @@ static int check_completion(const struct sacct *s, struct mu_err *err)
 {
 	static const int refused[] = {OPT_at, OPT_batch_script, OPT_env_vars, OPT_list_nodelist_acct, OPT_wckeys,
 				      OPT_constraints, OPT_associations, OPT_acct_flags, OPT_acct_reason,
-				      OPT_timelimit_min, OPT_timelimit_max};
+				      OPT_timelimit_min, OPT_timelimit_max, OPT_acct_service};
 
 	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
 		if (cli_args_has(s->args, refused[i]))

@@ -25,6 +25,7 @@
 #include "cli/doctor/query.h"
 #include "cli/doctor/quotas.h"
 #include "cli/doctor/remote.h"
+#include "cli/doctor/services.h"
 #include "cli/doctor/slurmdbd.h"
 #include "cli/doctor/submit_filter.h"
 #include "cli/doctor/test_workers.h"
@@ -114,6 +115,7 @@ static void run_checks(struct doctor *d)
 	doctor_check_health(d);
 	doctor_check_quotas(d);
 	doctor_check_idle_gpus(d);
+	doctor_check_services(d);
 	doctor_check_user_names(d);
 	check_local_host(d);
 	if (d->config && !d->agent_node)

@@ -55,6 +55,7 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_SCRATCH] = "scratch",
     [CHECK_PEERS] = "network",
     [CHECK_CLEANUP] = "cleanup",
+    [CHECK_SERVICES] = "services",
 };
 static const char *const status_name[STATUS_COUNT] = {"ok", "skipped", "warning", "fault"};
 

@@ -892,7 +892,7 @@ const struct cli_columns cli_acct_columns = {acct_columns, sizeof acct_columns /
 static size_t column_rank(const struct cli_column *column)
 {
 	static const char *const added[] = {"IdleGpus",	     "Exclusive",      "OriginalSLUID",
-					    "OverSubscribe", "ReqReservation", "SegmentSize"};
+					    "OverSubscribe", "ReqReservation", "SegmentSize", "Service"};
 
 	for (size_t i = 0; i < sizeof added / sizeof *added; i++)
 		if (strcmp(column->name, added[i]) == 0)

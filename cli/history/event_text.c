@@ -203,14 +203,35 @@ static const char *idle_verb(const Mu__IdleGpuDecision *decision)
 /* NULL for an action that users need not see. */
 static const char *service_verb(const Mu__ServiceAction *action)
 {
-	static const char *const verbs[] = {[MU__SERVICE_ACTION__KIND__ADD] = "add a replica to",
-					    [MU__SERVICE_ACTION__KIND__HOLD] = "hold",
-					    [MU__SERVICE_ACTION__KIND__ADOPT] = "adopt the script of",
-					    [MU__SERVICE_ACTION__KIND__WITHDRAW] = "withdraw",
-					    [MU__SERVICE_ACTION__KIND__SIGNAL] = "signal",
-					    [MU__SERVICE_ACTION__KIND__STOP] = "stop"};
+	static const char *const verbs[] = {
+	    [MU__SERVICE_ACTION__KIND__ADD] = "add a replica to",
+	    [MU__SERVICE_ACTION__KIND__HOLD] = "hold",
+	    [MU__SERVICE_ACTION__KIND__ADOPT] = "adopt the script of",
+	    [MU__SERVICE_ACTION__KIND__WITHDRAW] = "withdraw",
+	    [MU__SERVICE_ACTION__KIND__SIGNAL] = "signal",
+	    [MU__SERVICE_ACTION__KIND__STOP] = "stop",
+	    [MU__SERVICE_ACTION__KIND__LIST] = "list the address of",
+	    [MU__SERVICE_ACTION__KIND__FINISH_RELEASE] = "finish the release of",
+	    [MU__SERVICE_ACTION__KIND__ROLL_BACK] = "roll back",
+	    [MU__SERVICE_ACTION__KIND__SCALE] = "scale",
+	    [MU__SERVICE_ACTION__KIND__SET_CONDITION] = "set the condition of",
+	    [MU__SERVICE_ACTION__KIND__SHORTEN] = "allow a shorter run of"};
 
 	return (size_t)action->kind < sizeof verbs / sizeof *verbs ? verbs[action->kind] : NULL;
+}
+
+static void add_service_request(struct builder *b, const Mu__ServiceRequest *request)
+{
+	const char *action = request->kind == MU__SERVICE_REQUEST__KIND__WAKE ? "wake" : "roll back";
+
+	settings_add_message(add_job(b, action, request->job, NULL, true), request, "job kind");
+}
+
+static void add_replica_report(struct builder *b, const Mu__StepsReported *report)
+{
+	if (report->ready_port || report->lapse || report->has_load_milli || report->is_drained)
+		settings_add_message(add_job(b, "record the readiness of", report->job, NULL, true), report,
+				     "job attempt pause_left_sec progress_age_sec checkpoint_sec");
 }
 
 static void add_decisions(struct builder *b, const Mu__Decided *d)
@@ -453,11 +474,19 @@ static bool add_job_event(struct builder *b, const Mu__Event *e)
 			    e->steps_reported->idle_gpus, "");
 		if (e->steps_reported->run_phase)
 			add_job(b, "record the phase of", e->steps_reported->job, NULL, true);
+		add_replica_report(b, e->steps_reported);
 		if (e->steps_reported->checkpoint_sec)
 			add_job(b, "record a checkpoint of", e->steps_reported->job, NULL, true);
 		else if (e->steps_reported->has_pause_left_sec)
 			add_job(b, "record the progress of", e->steps_reported->job, NULL, true);
 		add_steps(b, e->steps_reported->job, e->steps_reported->step, e->steps_reported->n_step);
+		break;
+	case MU__EVENT__KIND_SERVICE_REQUEST:
+		add_service_request(b, e->service_request);
+		break;
+	case MU__EVENT__KIND_REPLICAS_SILENT:
+		for (size_t i = 0; i < e->replicas_silent->n_node; i++)
+			add(b, "withdraw the addresses of silent", "node", e->replicas_silent->node[i]);
 		break;
 	case MU__EVENT__KIND_RESULT_REPORTED:
 		settings_add_message(add_job(b, "report a result of", e->result_reported->job, NULL, true),

@@ -29,6 +29,8 @@ enum {
 	OVERLAP_USEC = 60000000
 };
 
+#define RECENT_REPLICAS_USEC INT64_C(3600000000)
+
 struct followed_file {
 	struct followed_file *next;
 	struct output_file file;
@@ -40,7 +42,8 @@ struct logs {
 	struct cli *cli;
 	const char *word;
 	struct cli_job_id asked;
-	uint32_t queried; /* the ID of the job or array, until the one task asked for has its own */
+	uint32_t queried;	  /* the ID of the job or array, until the one task asked for has its own */
+	const char *service_name; /* if that is a service, whose replicas are then asked for */
 	int64_t last_lines;
 	bool ended;
 	int64_t updated_msec;
@@ -57,7 +60,7 @@ static bool is_one_task(const struct cli_job_id *id)
 	return id->has_task && id->tasks && !id->tasks[strspn(id->tasks, "0123456789")];
 }
 
-/* The lines of several tasks are labelled, those of a file that tasks share with the array's ID. */
+/* The lines of several tasks or replicas are labelled, those of a file that they share with the ID of the array or service. */
 static void note_file(struct logs *l, const Mu__JobRow *run, ProtobufCBinaryData pattern,
 		      struct output_sink *sink)
 {
@@ -80,8 +83,12 @@ static void note_file(struct logs *l, const Mu__JobRow *run, ProtobufCBinaryData
 		    .last_lines = l->last_lines};
 		if (run->array_job == l->asked.job && !is_one_task(&l->asked))
 			f->file.label = mu_arena_printf(&l->arena, "%u_%u", run->array_job, run->array_task);
+		else if (l->service_name)
+			f->file.label = mu_arena_printf(&l->arena, "%u", run->id);
 	}
-	if (f->file.label && f->job != run->id && strchr(f->file.label, '_'))
+	if (l->service_name && f->job != run->id)
+		f->file.label = l->word;
+	else if (f->file.label && f->job != run->id && strchr(f->file.label, '_'))
 		f->file.label = mu_arena_printf(&l->arena, "%u", run->array_job);
 	if (!mu_job_state_ended(run->state))
 		f->active_msec = l->updated_msec;
@@ -109,7 +116,8 @@ static bool is_asked_for(const struct logs *l, const Mu__JobRow *job)
 {
 	if (l->asked.has_task)
 		return cli_id_names(&l->asked, job);
-	return job->id == l->asked.job || job->array_job == l->asked.job;
+	return job->id == l->asked.job || job->array_job == l->asked.job ||
+	       (job->replica && job->replica->service == l->asked.job);
 }
 
 static int by_task_and_run(const void *left, const void *right)
@@ -118,6 +126,8 @@ static int by_task_and_run(const void *left, const void *right)
 
 	if (a->array_task != b->array_task)
 		return a->array_task < b->array_task ? -1 : 1;
+	if (a->replica && b->replica && a->id != b->id)
+		return a->id < b->id ? -1 : 1;
 	return (a->restarts > b->restarts) - (a->restarts < b->restarts);
 }
 
@@ -134,7 +144,12 @@ static int fetch(struct logs *l, Mu__What what, int64_t from_usec, const Mu__Job
 	query.has_duplicates = query.duplicates = is_history;
 	query.has_from_usec = from_usec > 0;
 	query.from_usec = MAX(from_usec, 0);
-	cli_filter_job(l->cli, &query, l->queried);
+	if (l->service_name) { /* Its replicas have its name. */
+		query.name = (char **)&l->service_name;
+		query.n_name = 1;
+	} else {
+		cli_filter_job(l->cli, &query, l->queried);
+	}
 	int rc =
 	    cli_query_all(l->cli, &query, is_history ? &mu__hist_row__descriptor : &mu__job_row__descriptor,
 			  &rows, &row_count, err);
@@ -147,9 +162,10 @@ static int fetch(struct logs *l, Mu__What what, int64_t from_usec, const Mu__Job
 	for (size_t i = 0; !rc && i < row_count; i++) {
 		const Mu__JobRow *job = is_history ? ((Mu__HistRow *)rows[i])->job : rows[i];
 
-		if (!job || !is_asked_for(l, job) || job->id_cycle < id_cycle)
+		if (!job || !is_asked_for(l, job) || (job->id_cycle < id_cycle && !l->service_name))
 			continue;
-		if (job->id_cycle > id_cycle) /* Those so far belong to an earlier job with this ID. */
+		if (job->id_cycle > id_cycle &&
+		    !l->service_name) /* Those so far belong to an earlier job with this ID. */
 			count = 0;
 		id_cycle = job->id_cycle;
 		jobs[count++] = job;
@@ -269,6 +285,22 @@ static int report_trouble(struct logs *l)
 	return count || ferror(stdout) ? 1 : 0;
 }
 
+/* Of a service that goes on, the replicas that have ended in the last hour are shown too: they tell why it is down. */
+static int find_service(struct logs *l, struct mu_err *err)
+{
+	const Mu__JobRow **jobs = NULL;
+	size_t count = 0;
+	int rc = fetch(l, MU__WHAT__WHAT_JOBS, 0, &jobs, &count, err);
+
+	if (!rc && !count)
+		rc = fetch(l, MU__WHAT__WHAT_ACCT, 0, &jobs, &count, err);
+	if (rc || !count || !jobs[0]->service)
+		return rc;
+	l->service_name = cli_job_spec(jobs[0])->name;
+	l->known_usec = MAX(jobs[0]->submit_usec, l->cli->now_usec - RECENT_REPLICAS_USEC);
+	return 0;
+}
+
 static int read_arguments(struct logs *l, const char *tail, struct mu_err *err)
 {
 	if (tail && mu_number_parse("--tail", tail, 0, INT32_MAX, &l->last_lines, err))
@@ -280,7 +312,7 @@ static int read_arguments(struct logs *l, const char *tail, struct mu_err *err)
 	if (l->asked.has_component && cli_component(l->cli, &l->asked, &l->asked.job, err))
 		return mu_wrap(err, "%s", l->word);
 	l->queried = l->asked.job;
-	return 0;
+	return l->asked.has_task ? 0 : find_service(l, err);
 }
 
 int muster_logs(struct cli *c, size_t count, char **words)

@@ -1,4 +1,4 @@
-/* cli/history/services.h: `muster services`, and the same facts for muster why and muster forward. The functions that ask block. */
+/* cli/history/services.h: finds services with their replicas. These functions block. */
 #ifndef CLI_HISTORY_SERVICES_H
 #define CLI_HISTORY_SERVICES_H
 
@@ -8,12 +8,19 @@
 struct cli_service {
 	const Mu__JobRow *job;
 	const Mu__JobRow **replica; /* those that have not ended, oldest first */
-	size_t replica_count, ready_count;
+	size_t replica_count;
+	uint32_t ready_count, wanted;
+	Mu__ServiceCondition condition;
 };
 
-/* Finds the service with this ID, which user UID has submitted. MU_EJOBID if it has ended or is hidden from the caller. */
-int cli_service_fetch(struct cli *c, uint32_t uid, uint32_t id, struct cli_service *ret, struct mu_err *err);
+struct cli_services {
+	struct cli_service *service;
+	size_t count;
+};
 
-int muster_services(struct cli *c, size_t count, char **words);
+/* The services of user *UID that the caller may see, or those of all users if that is NULL. */
+int cli_services_fetch(struct cli *c, const uint32_t *uid, struct cli_services *ret, struct mu_err *err);
+/* Finds the service with this ID. MU_EJOBID if it has ended or is hidden from the caller. */
+int cli_service_fetch(struct cli *c, uint32_t id, struct cli_service *ret, struct mu_err *err);
 
 #endif

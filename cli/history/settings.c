@@ -14,6 +14,7 @@
 #include "proto/schema/event.pb-c.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
+#include "proto/value/service.h"
 #include "proto/value/states.h"
 
 /* TYPE NULL: in any message. */
@@ -115,6 +116,15 @@ void settings_add(struct settings *s, const char *name, const char *value)
 
 /* ---- values ---- */
 
+/* The name of value N of the enum FIELD. */
+static const char *enum_word(const ProtobufCMessageDescriptor *type, const char *field, int64_t n)
+{
+	const ProtobufCFieldDescriptor *f = protobuf_c_message_descriptor_get_field_by_name(type, field);
+	const ProtobufCEnumValue *value = protobuf_c_enum_descriptor_get_value(f->descriptor, (int)n);
+
+	return value ? value->name : NULL;
+}
+
 /* The word for a number that stands for one; NULL for a quantity. */
 static const char *number_word(const ProtobufCMessageDescriptor *type, const char *field, int64_t n)
 {
@@ -122,6 +132,11 @@ static const char *number_word(const ProtobufCMessageDescriptor *type, const cha
 
 	if (type == &mu__limits__descriptor && n < 0)
 		return "none";
+	if (type == &mu__service_action__descriptor && strcmp(field, "condition") == 0)
+		return mu_service_condition_word((Mu__ServiceCondition)n);
+	if ((type == &mu__service_action__descriptor && has_word("exit failure", field)) ||
+	    (type == &mu__steps_reported__descriptor && strcmp(field, "lapse") == 0))
+		return enum_word(type, field, n);
 	if (strcmp(field, "state") == 0)
 		return mu_job_state_long((uint32_t)n);
 	if (strcmp(field, "reason") == 0)

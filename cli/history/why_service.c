@@ -51,11 +51,74 @@ static void add_problems(const struct cli *c, const Mu__JobRow *job, struct mu_b
 		    out,
 		    "Its new script ended before it was ready, so the old one stays; see muster why %u.\n",
 		    state->rejected_job);
+	if (state->release && state->release->phase != MU_RELEASE_PHASE(DONE)) {
+		mu_release_describe(state, out);
+		mu_buf_str(out, "\n");
+	}
 	if (state->in_place_job)
 		mu_buf_printf(
 		    out,
 		    "There was no room for a successor beside replica %u, so it was replaced in place.\n",
 		    state->in_place_job);
+}
+
+static void add_condition(const struct cli_service *service, struct mu_buf *out)
+{
+	const Mu__ServiceState *state = service->job->service;
+
+	if (service->condition != MU_CONDITION(DOWN) || !state->condition_usec)
+		return;
+	mu_buf_str(out, "It has been down since ");
+	why_print_date(state->condition_usec, &cli_zone, out);
+	mu_buf_str(out, ".\n");
+}
+
+static void add_scaling(const struct cli_service *service, struct mu_buf *out)
+{
+	const Mu__ServiceState *state = service->job->service;
+	struct mu_service_terms terms = mu_service_terms(service->job->spec);
+	uint64_t load_milli = 0;
+	uint32_t reports = 0;
+
+	if (terms.min_replicas == terms.max_replicas)
+		return;
+	for (size_t i = 0; i < service->replica_count; i++) {
+		if (mu_replica_is_ready(service->replica[i]) && service->replica[i]->replica->reports_load) {
+			load_milli += service->replica[i]->replica->load_milli;
+			reports++;
+		}
+	}
+	mu_buf_printf(out, "It scales from %u to %u replicas. ", terms.min_replicas, terms.max_replicas);
+	if (!service->wanted)
+		mu_buf_printf(out, "It has had no load; muster services %u --wake starts a replica.",
+			      service->job->id);
+	else if (reports < service->ready_count || !reports)
+		mu_buf_str(out,
+			   "It does not shrink until all have written \"load NUMBER\" to $MUSTER_PROGRESS.");
+	else
+		mu_buf_printf(out, "Their load is %g, and the target is %u for each.",
+			      (double)load_milli / 1000, terms.target_load);
+	if (state->lower_usec) {
+		mu_buf_printf(out, " It shrinks to %u at ", state->lower_count);
+		why_print_date(state->lower_usec + (int64_t)terms.scale_down_sec * USEC, &cli_zone, out);
+		mu_buf_str(out, ".");
+	}
+	mu_buf_str(out, "\n");
+}
+
+static void add_trial_advice(const struct cli_service *service, const Mu__JobRow *job, struct mu_buf *out)
+{
+	if (job->replica->version || job->replica->exit)
+		return;
+	if (job->replica->got_room)
+		mu_buf_printf(out,
+			      "A replica has left to make room for the new script; scancel %u returns to the "
+			      "old one.\n",
+			      job->id);
+	else if (job->state == JOB_PENDING && service->ready_count == 1 && job->spec &&
+		 !job->spec->allows_gap)
+		mu_buf_str(out, "The last ready replica makes room for a new script only if that is "
+				"submitted with --allow-gap.\n");
 }
 
 /* Those that are not simply ready come first. */
@@ -84,20 +147,18 @@ const char *why_service_text(struct cli *c, const Mu__JobRow *job)
 
 	if (job->service && mu_job_state_ended(job->state))
 		return mu_arena_printf(
-		    &c->arena, "Job %u was a service, and is %s. Its replicas have its name in sacct.",
-		    job->id, mu_job_state_long(job->state));
+		    &c->arena, "Job %u was a service, and is %s. sacct --service=%u lists its replicas.",
+		    job->id, mu_job_state_long(job->state), job->id);
 	if (!job->service || job->state != JOB_PENDING || (job->priority && job->reason != REASON_Service) ||
-	    cli_service_fetch(c, job->uid, job->id, &service, &(struct mu_err){0}))
+	    cli_service_fetch(c, job->id, &service, &(struct mu_err){0}))
 		return NULL;
-	mu_buf_printf(&text, "Job %u is a service, and %zu of its %u replicas are ready.\n", job->id,
-		      service.ready_count, service.job->spec->replicas);
+	mu_buf_printf(&text, "Job %u is a service, and %u of its %u replicas are ready.\n", job->id,
+		      service.ready_count, service.wanted);
+	add_condition(&service, &text);
+	add_scaling(&service, &text);
 	add_problems(c, service.job, &text);
 	for (size_t i = 0; i < service.replica_count; i++)
-		if (!service.replica[i]->replica->version && service.replica[i]->replica->got_room)
-			mu_buf_printf(&text,
-				      "A replica has left to make room for the new script; scancel %u "
-				      "returns to the old one.\n",
-				      service.replica[i]->id);
+		add_trial_advice(&service, service.replica[i], &text);
 	add_replicas(&service, &text);
 	text.data[text.len - 1] = 0;
 	return mu_arena_strdup(&c->arena, (char *)text.data);

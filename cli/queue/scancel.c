@@ -513,6 +513,9 @@ static bool row_wanted(const struct scancel *s, const Mu__JobRow *j)
 
 	if (mu_job_state_ended(j->state) || !in_partitions(s, j))
 		return false;
+	/* Clearing one's queue must cost no service its replicas, or the places that it hands to them. */
+	if (!s->ids && cli_args_has(s->args, OPT_kill_state) && j->state == JOB_PENDING && (j->service || j->replica))
+		return false;
 	if (reservation && !cli_in_list(reservation, cli_job_spec(j)->reservation))
 		return false;
 	return !wckey || cli_in_list(wckey, cli_job_spec(j)->wckey);
@@ -816,7 +819,7 @@ static int prepare(struct scancel *s, struct mu_err *err)
 	s->query = (Mu__Query)MU__QUERY__INIT;
 	s->query.has_what = s->query.has_slim = s->query.slim = 1;
 	s->query.what = MU__WHAT__WHAT_JOBS;
-	cli_job_fields_add(&s->query, "partition spec.name spec.reservation spec.wckey", &s->cli->arena);
+	cli_job_fields_add(&s->query, "partition spec.name spec.reservation spec.wckey service replica", &s->cli->arena);
 	for (size_t i = 0; i < sizeof filters / sizeof *filters; i++) {
 		const struct cli_given *g = cli_args_last(s->args, filters[i]);
 

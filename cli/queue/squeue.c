@@ -718,7 +718,10 @@ static int read_states(struct squeue *q, struct mu_err *err)
 					 JOB_CONFIGURING, JOB_REQUEUE_HOLD, JOB_STOPPED,     JOB_SIGNALING,
 					 JOB_STAGE_OUT,	  JOB_RESIZING,	    JOB_SPECIAL_EXIT};
 	const char *states = cli_args_value(q->args, OPT_list_states);
+	bool is_named = q->ids || (q->query.n_name && !states);
 
+	/* A service is not a job that waits. Listed as one, it would be cancelled with those. */
+	q->query.has_without_services = q->query.without_services = !is_named;
 	if (q->start && !states) {
 		q->query.n_state = 1;
 		q->query.state = mu_arena_dup(&q->cli->arena, shown, sizeof shown[0]);

@@ -26,6 +26,7 @@
 #include "proto/value/depend_forms.h"
 #include "proto/value/hostlist.h"
 #include "proto/layout/layout.h"
+#include "proto/value/service.h"
 #include "proto/value/spec_hints.h"
 #include "proto/value/bare_gres.h"
 
@@ -389,6 +390,23 @@ static int set_gres_flags(const struct cli_given *g, struct mu_arena *arena, Mu_
 						 : 0;
 }
 
+/* "3", "0-8" */
+static int set_replicas(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
+{
+	char *rest = mu_arena_strdup(arena, g->value);
+	const char *first = strsep(&rest, "-");
+	int64_t least = 0, most = 0;
+
+	if (mu_number_parse("", first, 0, MU_REPLICAS_MAX, &least, NULL) ||
+	    (rest && mu_number_parse("", rest, least, MU_REPLICAS_MAX, &most, NULL)))
+		return bad(g, mu_arena_printf(arena, "a number from 0 to %d, or a range such as 1-8", MU_REPLICAS_MAX), err);
+	spec->has_replicas = true;
+	spec->replicas = (uint32_t)least;
+	spec->has_replicas_max = most > least;
+	spec->replicas_max = most > least ? (uint32_t)most : 0;
+	return 0;
+}
+
 static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
 {
 	switch (g->option->id) {
@@ -432,6 +450,8 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 		return read_hang_limit(g, arena, &spec->progress_idle, err);
 	case OPT_gpu_idle:
 		return set_gpu_idle(g, arena, spec, err);
+	case OPT_replicas:
+		return set_replicas(g, arena, spec, err);
 	case OPT_requeue:
 		return set_requeue(g, spec, err);
 	case OPT_segment:

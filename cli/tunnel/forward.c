@@ -295,7 +295,7 @@ static void follow_service(struct forward *f, struct mu_err *err)
 			f->job.job);
 		return;
 	}
-	f->tunnels = (struct replica_tunnels){.cli = f->cli, .uid = f->job.row->uid, .service = f->job.job};
+	f->tunnels = (struct replica_tunnels){.cli = f->cli, .service = f->job.job};
 	while (!replica_tunnels_update(&f->tunnels, err)) {
 		bool is_ready = replica_tunnels_port(&f->tunnels) != 0;
 

@@ -138,7 +138,7 @@ int replica_tunnels_update(struct replica_tunnels *t, struct mu_err *err)
 
 	c.conf = t->cli->conf;
 	c.conf_result = t->cli->conf_result;
-	int code = cli_service_fetch(&c, t->uid, t->service, &service, err);
+	int code = cli_service_fetch(&c, t->service, &service, err);
 
 	for (size_t i = tunnel_count(t); !code && i > 0; i--)
 		if (!is_wanted(tunnel_at(t, i - 1), &service))

@@ -15,10 +15,10 @@ struct replica_tunnel {
 	int queue; /* a pipe to its thread, for the descriptors of new connections */
 };
 
-/* The caller sets the first three members, and zeroes the rest. */
+/* The caller sets the first two members, and zeroes the rest. */
 struct replica_tunnels {
 	struct cli *cli;
-	uint32_t uid, service;
+	uint32_t service;
 	struct mu_buf tunnels; /* struct replica_tunnel */
 	size_t turn;
 	pthread_mutex_t lock; /* for changes to TUNNELS, and for reading it on the other thread */

@@ -16,7 +16,7 @@
 #include "cli/history/why.h"
 #include "cli/queue/scancel.h"
 #include "cli/queue/sdiag.h"
-#include "cli/history/services.h"
+#include "cli/history/services_command.h"
 #include "cli/queue/squeue.h"
 #include "cli/sacctmgr/sacctmgr.h"
 #include "cli/scontrol/scontrol.h"

@@ -132,6 +132,18 @@ groups:
           description: >-
             {{ if $labels.job_id }}Job {{ $labels.job_id }} of {{ $labels.user }} has it; see sstat --gpus -j {{ $labels.job_id }}.
             {{- else }}squeue -w {{ $labels.node }} lists the node's jobs.{{ end }}
+      - alert: MusterServiceDown
+        # The second half applies if PrivateData hides the jobs.
+        expr: >-
+          max by (job, job_id, user, name) (muster_service_down) == 1
+          or (max by (job, partition) (muster_partition_services{condition="Down"}) > 0 unless on (job) muster_service_down)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A service has no ready replica"
+          description: >-
+            {{ if $labels.job_id }}It is {{ $labels.name }} of {{ $labels.user }}; see muster why {{ $labels.job_id }}.
+            {{- else }}It is in partition {{ $labels.partition }}; muster services names it.{{ end }}
       - alert: MusterLongWait
         expr: max by (job, partition) (muster_partition_wait_max_seconds) > 2 * 86400
         labels: {severity: info}

@@ -20,6 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "exec/agent/launch/replica_watch.h"
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/agent_cluster.h"
 #include "exec/agent/agent_config.h"
@@ -571,7 +572,7 @@ static void ask_report(struct agent *a)
 	Mu__ReportAsk report = MU__REPORT_ASK__INIT;
 	int64_t now = exe_boot_usec();
 	report.ended = mu_arena_alloc(&arena, AGENT_REPORT_BATCH * sizeof *report.ended);
-	report.steps = mu_arena_alloc(&arena, (6 * a->attempt_count + 1) * sizeof *report.steps);
+	report.steps = mu_arena_alloc(&arena, (7 * a->attempt_count + 1) * sizeof *report.steps);
 	size_t used_bytes = 0;
 	put_ended(a, &report, &used_bytes, &arena);
 	if (now - a->steps_told_usec >= AGENT_STEP_REPORT_USEC)
@@ -585,6 +586,7 @@ static void ask_report(struct agent *a)
 		a->steps_told_usec = now;
 	idle_watch_report(a, &report, &arena);
 	run_progress_report(a, &report, &arena);
+	replica_watch_report(a, &report, &arena);
 	run_gpus_report(a, &report, &arena);
 	phase_report_add(a, &report, &arena);
 	part_report_add(a, &report, &arena);
@@ -673,6 +675,7 @@ static void take_report_answer(struct agent *a)
 		settle_steps(t, done);
 		run_gpus_reported(t, done);
 		run_progress_reported(t, done);
+		replica_watch_reported(t, done);
 		phase_report_answered(t, done);
 		part_report_answered(t, done);
 		run_table_prune_steps(t);

@@ -59,6 +59,7 @@
 #include "log/ctld/watch/node_stalls.h"
 #include "log/ctld/watch/peer_status.h"
 #include "log/ctld/watch/progress.h"
+#include "log/ctld/watch/replica_nodes.h"
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "proto/base/alloc.h"
@@ -440,6 +441,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_notes_housekeeping(c);
 	ctl_peer_status_housekeeping(c, ctl_notes_describe);
 	ctl_silence_housekeeping(c);
+	ctl_replica_nodes_housekeeping(c);
 	ctl_node_stalls_housekeeping(c);
 	if (may_tick(c))
 		ctl_due(c, ctl_keep_due_usec(c));

@@ -29,7 +29,7 @@ musterd_exe = executable('musterd', files(
     'rpc/crontab.c', 'rpc/job_owner.c', 'site/cron_access.c', 'site/reservations.c', 'site/time_zone.c', 'site/triggers.c', 'site/user_names.c',
     'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c', 'site/lua_review.c',
     'watch/cluster_time.c', 'watch/history_servers.c', 'watch/node_clocks.c', 'watch/node_stalls.c',
-    'watch/peer_status.c', 'watch/progress.c', 'watch/scheduling.c', 'watch/silence.c', 'watch/time_rule.c',
+    'watch/peer_status.c', 'watch/progress.c', 'watch/replica_nodes.c', 'watch/scheduling.c', 'watch/silence.c', 'watch/time_rule.c',
     'check.c', 'core.c', 'jwks_file.c', 'main.c',
   ),
   dependencies: musterd_deps,

@@ -79,6 +79,7 @@ static int fits(const struct face *e, uint32_t job, const char *node, uint32_t u
 	case MU__EVENT__KIND_JOB_UPDATE:
 	case MU__EVENT__KIND_STEPS_REPORTED:
 	case MU__EVENT__KIND_TIME_LIMIT_REACHED:
+	case MU__EVENT__KIND_SERVICE_REQUEST:
 	case MU__EVENT__KIND_RESULT_REPORTED:
 		/* A request for a task or a component names its array or the first component. */
 		return !job ? -1 : names_number(e->body, SUBJECT_FIELD, job) ? 2 : 0;

@@ -128,6 +128,8 @@ static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_
 
 	if (a->query->only_services && !pick_bytes(row, PB_JobRow_service).len && !pick_bytes(row, PB_JobRow_replica).len)
 		return 0;
+	if (a->query->without_services && pick_bytes(row, PB_JobRow_service).len)
+		return 0;
 	if (l->reach) {
 		pick_job_head(row, l->reach, &job);
 		if (!answer_wants_job(a, &job, true))

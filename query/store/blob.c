@@ -295,16 +295,31 @@ static void note_named(struct sweep *s, struct mu_view hash, bool is_in_use)
 		mu_map_put(&s->in_use, hash.data, hash.len, s);
 }
 
+static void note_spec(struct sweep *s, struct mu_view spec, bool is_in_use)
+{
+	note_named(s, pick_bytes(spec, PB_JobSpec_script_hash), is_in_use);
+	note_named(s, pick_bytes(spec, PB_JobSpec_kept_script_hash), is_in_use);
+	note_named(s, pick_bytes(spec, PB_JobSpec_env_hash), is_in_use);
+}
+
+/* A service can return to its earlier revisions. No stamp follows when it drops one. */
+static void note_revisions(struct sweep *s, struct mu_view service)
+{
+	struct pick field;
+
+	while (pick_next(&service, &field))
+		if (field.number == PB_ServiceState_revision)
+			note_spec(s, pick_bytes(field.bytes, PB_Revision_spec), false);
+}
+
 static void note_job(struct sweep *s, struct mu_view row)
 {
 	struct pick_job job;
 
 	pick_job_head(row, PICK_JOB_STATE, &job);
-	bool is_in_use = !mu_job_state_ended(job.state);
-
-	note_named(s, pick_bytes(job.spec, PB_JobSpec_script_hash), is_in_use);
-	note_named(s, pick_bytes(job.spec, PB_JobSpec_kept_script_hash), is_in_use);
-	note_named(s, pick_bytes(job.spec, PB_JobSpec_env_hash), is_in_use);
+	note_spec(s, job.spec, !mu_job_state_ended(job.state));
+	if (job.state == JOB_PENDING)
+		note_revisions(s, pick_bytes(row, PB_JobRow_service));
 	s->job_count++;
 }
 

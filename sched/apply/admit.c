@@ -1,6 +1,8 @@
 /* sched/apply/admit.c: refusing early, over the present State, what evolve would void anyway: the client gets its
  * sentence before anything is written anywhere. Who may ask for which event is a column of events.def; the
  * rest are the rules of resolve.c. */
+#include "sched/job/service_request.h"
+#include "sched/job/service_revision.h"
 #include "sched/policy/account_change.h"
 #include "proto/base/credential.h"
 #include "proto/config/conf.h"
@@ -150,6 +152,8 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 		denied = admit_spank_env(spec, err);
 		if (!denied)
 			denied = sch__admit_node_counts(st, spec, err);
+		if (!denied)
+			denied = sch__service_check_level(st, spec, err);
 	}
 	if (denied)
 		return denied;
@@ -352,7 +356,7 @@ static int admit_update(const struct sch_state *st, Mu__Event *e, struct mu_err 
 		return sch__refuse(err, MU_EPERM);
 	if (u->spec && u->spec->reboot)
 		return mu_fail(err, MU_EINVAL, "A reboot can be requested only when the job is submitted");
-	if (u->spec && sch__admit_node_counts(st, u->spec, err))
+	if (u->spec && (sch__admit_node_counts(st, u->spec, err) || sch__service_check_level(st, u->spec, err)))
 		return err->code;
 	if (check_arbitrary_size(st, u, err))
 		return err->code;

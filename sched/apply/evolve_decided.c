@@ -579,8 +579,7 @@ int sch__evolve_decided(struct sch_ev *ev)
 		}
 	}
 	bool changes_runs = d->n_start || d->n_stop || d->n_preempt || d->n_resume || d->n_lost;
-	for (size_t i = 0; i < d->n_service; i++)
-		changes_runs = sch__service_decided(ev, d->service[i]) || changes_runs;
+	changes_runs = sch__services_decided(ev, d) || changes_runs;
 	mu_map_clear(&outdated.preemptors);
 	hand_over(ev, d);
 	if (outdated.is_met) {

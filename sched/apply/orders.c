@@ -378,6 +378,15 @@ static void allocation_part(const struct sch_state *st, const struct sch_job *j,
 		o->cpu_bind = (char *)default_cpu_bind(st, j, n);
 }
 
+/* The node reports whatever differs from this. REPLICA may be NULL. */
+static void replica_part(const Mu__Replica *replica, const struct sch_node *n, Mu__AttemptOrder *o)
+{
+	SCH_SET(o, is_replica, replica != NULL);
+	o->has_ready_port = replica && sch__same(replica->node, n->row->name);
+	o->ready_port = o->has_ready_port && !replica->lapse ? replica->port : 0;
+	SCH_SET(o, is_withdrawn, o->has_ready_port && replica->withdrawn_usec);
+}
+
 static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node *n, const struct sch_hold *h,
 			       struct mu_arena *arena)
 {
@@ -423,7 +432,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 		SCH_SET(o, check_after_failure, true);
 	SCH_SET(o, check_health, sch__restarts_because_of(j, n));
 	sch__topology_order(st, j, n, o, arena);
-	SCH_SET(o, is_replica, sch__rare(j)->replica != NULL);
+	replica_part(sch__rare(j)->replica, n, o);
 	o->idle_gpus = sch__idle_gpu_order(st, j, a, arena);
 	o->has_imex_channel = st->config.imex_channels;
 	o->imex_channel = a->imex_channel ? a->imex_channel : j->run->imex_channel;
@@ -510,7 +519,11 @@ static Mu__ErrandOrder *errand_order(const struct sch_state *st, const struct sc
 		return o;
 	o->mail_job = o->job;
 	/* An array begins once, even if that task is requeued before the mail is reported. */
-	o->job = errand_identity(j->id, errand == MU__ERRAND__ERRAND_MAIL_ARRAY_BEGIN ? 0 : j->restarts, arena);
+	uint32_t serial = errand == MU__ERRAND__ERRAND_MAIL_ARRAY_BEGIN ? 0 : j->restarts;
+
+	if (errand == MU__ERRAND__ERRAND_MAIL_SERVICE_DOWN && sch__rare(j)->service)
+		serial = j->rare->service->mails;
+	o->job = errand_identity(j->id, serial, arena);
 	if (of_array) {
 		Mu__ArrayRow row = sch__array_row(j->array);
 		o->array = mu_arena_dup(arena, &row, sizeof(row));

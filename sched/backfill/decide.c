@@ -169,6 +169,7 @@ static bool schedule(struct sch_cycle *c)
 	sch__start_expedited_jobs(c);
 	sch__start_claims(c);
 	sch__charge_all_claims(c);
+	sch__serve_service_places(c);
 	sch__drop_claims_without_homes(c);
 	sch__find_jobs_left_to_finish(c);
 

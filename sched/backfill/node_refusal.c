@@ -9,6 +9,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/launch_retry.h"
 #include "sched/state/recovery.h"
+#include "sched/state/service.h"
 #include "sched/state/suspects.h"
 
 struct question {
@@ -180,6 +181,9 @@ static struct sch_node_refusal from_plans(const struct question *q)
 			refusal.time_usec = span->from_usec;
 		}
 	}
+	if (refusal.job && sch__service(q->c->st, refusal.job->id))
+		return (struct sch_node_refusal){TRACE_KEPT_FOR_SERVICE,
+						 .job = sch__job(q->c->st, refusal.job->id)};
 	/* A kept place is planned for a copy of its job; see kept_places.h. */
 	if (refusal.job && refusal.job != sch__job(q->c->st, refusal.job->id))
 		return (struct sch_node_refusal){TRACE_KEPT_FOR_QUOTA,

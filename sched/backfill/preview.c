@@ -9,6 +9,7 @@
 #include "sched/backfill/promotion.h"
 #include "sched/backfill/quota_preview.h"
 #include "sched/backfill/resume.h"
+#include "sched/backfill/services.h"
 #include "sched/backfill/setup.h"
 #include "sched/backfill/visit.h"
 #include "sched/backfill/waiting.h"
@@ -21,6 +22,7 @@ void sch__preview_open(struct sch_cycle *c, const struct sch_state *st, struct m
 	sch__plan_bounds_open(c);
 	sch__charge_resuming_jobs(c);
 	sch__charge_all_claims(c);
+	sch__claim_service_places(c);
 	sch__find_jobs_left_to_finish(c);
 	sch__promote_borrowers(c);
 	sch__list_suspended(c);

@@ -112,7 +112,7 @@ static struct sch_list list_candidates(struct sch_cycle *c, uint32_t level)
 	return list;
 }
 
-static void promote_to(struct sch_cycle *c, uint32_t level)
+static void promote_to(struct sch_cycle *c, uint32_t level, bool only_replicas)
 {
 	struct sch_list candidates = list_candidates(c, level);
 
@@ -120,6 +120,8 @@ static void promote_to(struct sch_cycle *c, uint32_t level)
 		const struct sch_tenant *tenant = candidates.v[i];
 
 		if ((i && candidates.v[i - 1] == tenant) || sch__level_of(tenant) <= level)
+			continue;
+		if (only_replicas && !sch__rare(tenant->job)->replica)
 			continue;
 		const struct sch_quota_holder *holder = sch__holder_at(tenant, level);
 
@@ -139,7 +141,9 @@ void sch__promote_borrowers(struct sch_cycle *c)
 		depth = MU_MAX(depth, c->ledger->tree->holder[i]->depth);
 	sch__trim_departments(c->ledger->homes);
 	for (uint32_t level = 1; level <= depth; level++) {
-		promote_to(c, level);
+		if (c->st->services.count) /* A successor is young, and would lose its predecessor's home. */
+			promote_to(c, level, true);
+		promote_to(c, level, false);
 		sch__trim_departments(c->ledger->homes);
 	}
 	c->has_promoted = true;

@@ -193,6 +193,8 @@ struct room_search {
 	const struct waiter *waiter;
 	struct sch_table ended; /* by rank: what those have used, as int64_t[SCH_USE_KINDS] */
 	struct mu_bits found;
+	const struct sch_node_size *size; /* of the last home, and what the waiter needs of such a node */
+	struct sch_home_place needed;
 	struct sch_awaited_homes *result;
 	uint32_t missing;
 };
@@ -202,10 +204,16 @@ static void try_home(struct room_search *s, const struct sch_node *n)
 {
 	const struct sch_homes *homes = s->c->ledger->homes;
 	const int64_t *ended = sch__table_get(&s->ended, &(uint64_t){n->rank}, 1);
-	struct sch_home_place needed = sch__least_place(homes, &s->waiter->each, n);
 	int64_t use[SCH_USE_KINDS];
 
-	needed.share = sch__home_share(homes, s->leaf, n);
+	if (s->size != homes->size_of[n->rank])
+		s->needed = sch__least_place(homes, &s->waiter->each, n);
+	s->size = homes->size_of[n->rank];
+	struct sch_home_place needed = s->needed;
+
+	needed.node = n;
+	needed.share =
+	    mu_bits_test(&homes->divided, n->rank) ? sch__home_share(homes, s->leaf, n) : SCH_WHOLE_NODE;
 	if (!n->usable || !mu_bits_test(&s->waiter->request->nodes, n->rank))
 		needed.use[SCH_USE_CPUS] = needed.share;
 	sch__use_of_home(homes, s->leaf, n, use);

@@ -19,9 +19,10 @@ struct sch_request_terms sch__request_terms(const struct sch_state *st, const st
 {
 	const Mu__PartitionConf *conf = part->row->conf;
 	struct sch_request_terms terms = {.node_limit = sch__limit_per_node(st, job, part),
-					  .uid = job->who->uid,
-					  .tried_by = job->run && job->run->recovery.trials ? job->id : 0};
+					  .uid = job->who->uid};
 
+	if ((job->run && job->run->recovery.trials) || sch__rare(job)->replica)
+		terms.tried_by = job->id;
 	if (sch__switch_moment(st, job) > st->cluster->now_usec)
 		terms.switches = job->shape->switches;
 	if (conf->has_max_nodes && !sch__job_flag(st, job, QOS_PartitionMaxNodes))

@@ -1,13 +1,17 @@
-/* sched/backfill/services.h: keeps the wanted number of replicas of each service ready. muster-services(7) has the rules.
+/* sched/backfill/services.h: what a scheduling cycle does for services. sched/service/controller.h decides on them.
  *
- * The replicas are ordinary jobs, which the rest of the cycle starts. This file only decides when one is added and when one
- * leaves. It takes one step for each service, and each step leads to another cycle. When nothing is left to do, it logs the
- * time at which that changes. A cycle pays for each replica, and nothing if there are no services. */
+ * A service keeps the place that a replica has freed. Its next replica starts there before the queue. Until it can, the place is
+ * claimed, and counts under the limits and quotas. That claim is in no row: each slice makes it anew. None of these functions
+ * costs anything if there are no services. */
 #ifndef SCHED_BACKFILL_SERVICES_H
 #define SCHED_BACKFILL_SERVICES_H
 
 struct sch_cycle;
 
 void sch__decide_services(struct sch_cycle *c);
+/* Call this after the stored claims have been charged. */
+void sch__serve_service_places(struct sch_cycle *c);
+/* The same for a preview, which starts no job. */
+void sch__claim_service_places(struct sch_cycle *c);
 
 #endif

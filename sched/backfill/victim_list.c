@@ -6,6 +6,7 @@
 #include "proto/base/min_max.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/idle_gpus.h"
+#include "sched/backfill/replica_victims.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/borrowing.h"
 #include "sched/policy/homes.h"
@@ -270,8 +271,14 @@ static void find_loss(struct sch_cycle *c, struct sch_victim *v, uint32_t nodes)
 	v->unsaved_since_usec = sch__work_unsaved_since(v->job);
 	int64_t lost_usec = signal_usec - v->unsaved_since_usec;
 
-	/* It reaches its time limit first, or it has no work to lose. */
-	if (v->not_before_usec > v->limit_usec || sch__rare(v->job)->replica)
+	if (sch__rare(v->job)->replica) {
+		lost_usec = sch__replica_loss_usec(c->st, v->job);
+		v->unsaved_since_usec = signal_usec - lost_usec;
+	}
+	v->is_serving = v->reclaims && sch__is_serving_within_quota(c, v->job);
+	if (v->is_serving) /* above all tiers */
+		v->rank |= UINT64_C(1) << 63;
+	if (v->not_before_usec > v->limit_usec) /* It reaches its time limit first. */
 		lost_usec = 0;
 	v->gone_usec = signal_usec + v->grace_usec;
 	v->gone_usec = sch__after_now(c, v->gone_usec < v->limit_usec ? v->gone_usec : v->limit_usec);

@@ -28,7 +28,8 @@ struct sch_victim {
 	uint64_t rank; /* the lowest goes first */
 	enum sch_preempt_how how;
 	bool reclaims;
-	bool is_idle; /* see idle_gpus.h */
+	bool is_idle;	 /* see idle_gpus.h */
+	bool is_serving; /* see replica_victims.h */
 	int64_t grace_usec;
 	int64_t not_before_usec;    /* of a reclaim: when its protection is over; 0: it is */
 	int64_t limit_usec;	    /* when it would end by itself */

@@ -331,6 +331,8 @@ static struct priced_victim price_of(struct pricing *pricing, const struct sch_o
 		victim.work = occupant->priority;
 	else if (pricing->order == SCH_BY_START)
 		victim = (struct priced_victim){occupant, .work = lost_sec};
+	if (occupant->is_replica) /* It may cost more than any other job; see replica_victims.h. */
+		victim.rank |= UINT64_C(1) << 63;
 	return victim;
 }
 

@@ -427,6 +427,7 @@ static Mu__IdleCause idle_cause_of(enum mu_trace_cause cause)
 	    [TRACE_RESERVED_PART] = IDLE(RESERVED),
 	    [TRACE_PLANNED] = IDLE(KEPT),
 	    [TRACE_KEPT_FOR_QUOTA] = IDLE(KEPT),
+	    [TRACE_KEPT_FOR_SERVICE] = IDLE(KEPT),
 	    [TRACE_AWAITED] = IDLE(KEPT),
 	    [TRACE_TRIED] = IDLE(AVOIDED),
 	    [TRACE_EXCLUSIVE_BLOCK] = IDLE(BLOCK_IN_USE),

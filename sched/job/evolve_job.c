@@ -245,6 +245,7 @@ int sch__evolve_submitted(struct sch_ev *ev)
 	ev->job = s->moved ? s->moved->job : sch__job_ids_seek(st, 1 + (uint32_t)s->n_component);
 	for (uint32_t k = 0; k <= s->n_component; k++) {
 		struct sch_job *j = create(ev, k ? s->component[k - 1] : s->spec, &want[k], k);
+		sch__service_submitted(ev, j);
 		sch__queue_in(st, j);
 		sch__due_set(st, j);
 		sch__touch(st, &j->rec);

@@ -6,8 +6,8 @@
 #include "sched/fault/released/evidence.h"
 #include "sched/fault/released/launch.h"
 #include "sched/job/evolve_attempt.h"
-#include "sched/job/evolve_service.h"
 #include "sched/job/gpu_idle.h"
+#include "sched/job/replica_report.h"
 #include "sched/job/step_parts.h"
 #include "sched/record/handlers.h"
 #include "sched/state/checkpoint.h"
@@ -110,12 +110,13 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 			sch__step_enclose_part(ev, j, r->attempt, r->part[i]);
 		return 0;
 	}
-	bool is_about_run = r->checkpoint_sec || r->has_pause_left_sec || r->idle_gpus || r->ready_port ||
+	bool is_about_run = r->checkpoint_sec || r->has_pause_left_sec || r->idle_gpus ||
+			    sch__is_about_replica(r) ||
 			    (r->gpu_usage && sch__since(ev->st, SCH_LEVEL_GPU_USAGE));
 	struct sch_alloc *a = is_about_run && n ? sch__alloc_on(j, r->attempt, n) : NULL;
 	if (a) {
 		store_progress(ev, j, a, r);
-		sch__replica_ready(ev, j, n, r->ready_port);
+		sch__replica_reported(ev, j, n, r);
 		sch__idle_gpus_reported(ev, j, a, r->idle_gpus);
 		sch__checkpoint_record(ev->st, j, r->checkpoint_sec, ev->now);
 		sch__gpu_usage_reported(ev, j, n, r->gpu_usage);

@@ -4,16 +4,20 @@
 #include "proto/value/service.h"
 #include "proto/value/signals.h"
 #include "sched/fault/end_record.h"
+#include "sched/job/errand.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
+#include "sched/job/evolve_update.h"
+#include "sched/job/replica_end.h"
 #include "sched/job/service_request.h"
+#include "sched/job/service_revision.h"
 #include "sched/job/update_scope.h"
 #include "sched/policy/limit.h"
 #include "sched/record/intern.h"
+#include "sched/record/job_rare.h"
 #include "sched/record/signals.h"
 #include "sched/state/digest.h"
 #include "sched/state/job_ids.h"
-#include "sched/state/partition.h"
 #include "sched/state/queue.h"
 #include "sched/state/service.h"
 
@@ -22,13 +26,6 @@
 enum { SIGNAL_TERM = 15 }; /* Linux's number, fixed so that a log replays anywhere */
 
 /* ---- services ---- */
-
-/* Gives the request with which J was admitted, whose options are SPEC. */
-static int resolve_again(struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *spec,
-			 struct sch_want *ret, struct mu_err *err)
-{
-	return sch__resolve_update(ev, &(struct sch_update){.job = j, .merged = spec}, ret, err);
-}
 
 static Mu__Author owner_of(const struct sch_ev *ev, const struct sch_job *service)
 {
@@ -68,9 +65,9 @@ static int submit_replica(struct sch_ev *ev, const struct sch_job *service, stru
 	SCH_SET(spec, begin_usec, 0);
 	SCH_SET(spec, hold, false);
 	SCH_SET(spec, priority, 0);
-	if (resolve_again(ev, service, spec, &want, err) || sch__service_check_allowed(ev->st, &want, err) ||
-	    check_open(&want, owner.uid, err) || sch__job_ids_check(ev->st, 1, err) ||
-	    sch__limit_submit(ev->st, spec, &want, &owner, err))
+	if (sch__resolve_update(ev, &(struct sch_update){.job = service, .merged = spec}, &want, err) ||
+	    sch__service_check_allowed(ev->st, &want, err) || check_open(&want, owner.uid, err) ||
+	    sch__job_ids_check(ev->st, 1, err) || sch__limit_submit(ev->st, spec, &want, &owner, err))
 		return err->code;
 	if (sch__jobs_full(ev->st, 1))
 		return sch__refuse(err, MU_EMAXJOBS);
@@ -114,39 +111,28 @@ static void hold(struct sch_ev *ev, struct sch_job *service)
 	SCH_SET(state, failures, 0);
 }
 
-/* The service keeps its name, and the conditions on which it begins. */
-static void adopt(struct sch_ev *ev, struct sch_job *service, struct sch_job *j)
+static void scale(Mu__ServiceState *state, const Mu__ServiceAction *action)
 {
-	const Mu__JobSpec *old = sch__spec_open(service->spec, ev->arena);
-	Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
-	Mu__ServiceState *state = service->rare->service;
-	bool was_held_for_failures = !service->priority && service->reason_detail && !service->held_by_admin;
-	struct sch_want want;
+	SCH_SET(state, scaled, action->replicas);
+	SCH_SET(state, is_asleep, !action->replicas);
+	SCH_SET(state, lower_usec, action->lower_usec);
+	SCH_SET(state, lower_count, action->lower_count);
+}
 
-	spec->name = old->name;
-	spec->dependency = old->dependency;
-	spec->replaces = NULL;
-	spec->has_requeue = false;
-	SCH_SET(spec, begin_usec, old->begin_usec);
-	SCH_SET(spec, replicas, spec->replicas ? spec->replicas : old->replicas);
-	if (resolve_again(ev, j, spec, &want, &(struct mu_err){0})) {
-		SCH_SET(state, rejected_job, j->id);
-		SCH_SET(j->rare->replica, exit, MU__REPLICA_EXIT__REPLICA_SURPLUS);
-		SCH_SET(j->rare->replica, withdrawn_usec, ev->now);
-		return;
+static void set_condition(struct sch_ev *ev, struct sch_job *service, const Mu__ServiceAction *action)
+{
+	Mu__ServiceState *state = service->rare->service;
+
+	if (action->condition != state->condition || !state->condition_usec) {
+		SCH_SET(state, condition, action->condition);
+		SCH_SET(state, condition_usec, ev->now);
 	}
-	sch__queue_out(ev->st, service);
-	sch__job_part_refs(ev->st, service, -1);
-	sch__job_apply(ev->st, service, spec, &want);
-	sch__job_part_refs(ev->st, service, 1);
-	sch__queue_in(ev->st, service);
-	service->limit_granted = j->limit_granted;
-	if (was_held_for_failures)
-		sch__job_rank(ev, service, j->priority, false);
-	SCH_SET(state, version, state->version + 1);
-	SCH_SET(state, failures, 0);
-	SCH_SET(state, rejected_job, 0);
-	SCH_SET(j->rare->replica, version, state->version);
+	if (!action->mails)
+		return;
+	SCH_SET(state, mailed_usec, ev->now);
+	SCH_SET(state, mails, state->mails + 1);
+	if (!ev->st->imagined)
+		sch__errands_add(ev, service, SCH_ERRAND(MAIL_SERVICE_DOWN));
 }
 
 /* ---- replicas ---- */
@@ -160,6 +146,8 @@ static void withdraw(struct sch_ev *ev, struct sch_job *service, struct sch_job 
 	SCH_SET(j->rare->replica, exit, action->exit);
 	SCH_SET(j->rare->replica, in_place, action->in_place);
 	SCH_SET(service->rare->service, in_place_job, action->in_place ? j->id : 0);
+	if (sch__since(ev->st, SCH_LEVEL_SERVICE_OBJECTS))
+		SCH_SET(j->rare->replica, heir, action->successor);
 	if (!successor || !sch__rare(successor)->replica)
 		return;
 	SCH_SET(successor->rare->replica, got_room, true);
@@ -200,21 +188,63 @@ static void act_on_replica(struct sch_ev *ev, struct sch_job *j, const Mu__Servi
 		return;
 	sch__touch(ev->st, &service->rec);
 	if (action->kind == KIND(ADOPT) && !replica->version)
-		adopt(ev, service, j);
+		sch__release_adopt(ev, service, j);
 	else if (action->kind == KIND(WITHDRAW) && !replica->withdrawn_usec)
 		withdraw(ev, service, j, action);
 	else if (action->kind == KIND(SIGNAL) && !replica->signal_usec)
 		send_signal(ev, j);
 }
 
-bool sch__service_decided(struct sch_ev *ev, const Mu__ServiceAction *action)
+static void shorten(struct sch_ev *ev, struct sch_job *j, uint32_t time_min_sec)
+{
+	Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
+
+	SCH_SET(spec, time_min_sec, time_min_sec);
+	sch__job_swap_spec(ev->st, j, spec);
+	sch__job_set_time_bounds(ev->st, j, spec);
+}
+
+/* The actions from LIST on. */
+static void act_on_object(struct sch_ev *ev, struct sch_job *j, const Mu__ServiceAction *action)
+{
+	if (j->rare->replica) {
+		if (action->kind == KIND(LIST))
+			SCH_SET(j->rare->replica, is_held_back, false);
+		else if (action->kind == KIND(SHORTEN) && j->state == JOB_PENDING)
+			shorten(ev, j, action->time_min_sec);
+		return;
+	}
+	switch (action->kind) {
+	case KIND(FINISH_RELEASE):
+		sch__release_finish(ev, j, action);
+		break;
+	case KIND(ROLL_BACK):
+		sch__release_roll_back(ev, j, action);
+		break;
+	case KIND(SCALE):
+		scale(j->rare->service, action);
+		break;
+	case KIND(SET_CONDITION):
+		set_condition(ev, j, action);
+		break;
+	case KIND(GIVE_UP_PLACE):
+		sch__service_drop_place(j->rare->service, action->place);
+		break;
+	default:
+		break;
+	}
+}
+
+static bool carry_out(struct sch_ev *ev, const Mu__ServiceAction *action)
 {
 	struct sch_job *j = sch__job(ev->st, action->job);
 
 	if (!j || !(sch__rare(j)->service || sch__rare(j)->replica) || mu_job_state_ended(j->state))
 		return false;
 	sch__touch(ev->st, &j->rec);
-	if (j->rare->replica) {
+	if (action->kind >= KIND(LIST) && sch__since(ev->st, SCH_LEVEL_SERVICE_OBJECTS)) {
+		act_on_object(ev, j, action);
+	} else if (j->rare->replica) {
 		act_on_replica(ev, j, action);
 	} else if (action->kind == KIND(ADD)) {
 		add_replica(ev, j);
@@ -230,27 +260,14 @@ bool sch__service_decided(struct sch_ev *ev, const Mu__ServiceAction *action)
 	return true;
 }
 
-void sch__replica_ready(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n, uint32_t port)
+bool sch__services_decided(struct sch_ev *ev, const Mu__Decided *d)
 {
-	Mu__Replica *replica = sch__rare(j)->replica;
+	bool has_woken =
+	    d->n_service >= SCH_SERVICE_ACTIONS_MAX && sch__since(ev->st, SCH_LEVEL_SERVICE_OBJECTS);
 
-	if (!replica || !sch__lives(j) || port < MU_REPLICA_PORT_MIN || port > MU_REPLICA_PORT_MAX)
-		return;
-	struct sch_job *service = sch__service(ev->st, replica->service);
-	const char *host = n->row->addr;
-
-	if (!host)
-		host = n->row->conf && n->row->conf->addr ? n->row->conf->addr : n->row->name;
-	sch__replace(&replica->node, n->row->name);
-	sch__replace(&replica->host, host);
-	SCH_SET(replica, port, port);
-	sch__touch(ev->st, &j->rec);
-	if (replica->ready_usec)
-		return;
-	SCH_SET(replica, ready_usec, ev->now);
-	sch__wake(ev->st);
-	if (!service)
-		return;
-	SCH_SET(service->rare->service, start_sec, (uint32_t)(1 + (ev->now - sch__run_since(j)) / SCH_USEC));
-	sch__touch(ev->st, &service->rec);
+	if (has_woken)
+		sch__wake(ev->st);
+	for (size_t i = 0; i < d->n_service; i++)
+		has_woken = carry_out(ev, d->service[i]) || has_woken;
+	return has_woken;
 }

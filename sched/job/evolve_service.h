@@ -1,13 +1,13 @@
-/* sched/job/evolve_service.h: applies the scheduler's decisions about services, and the reports of replicas. */
+/* sched/job/evolve_service.h: applies the scheduler's decisions about services. */
 #ifndef SCHED_JOB_EVOLVE_SERVICE_H
 #define SCHED_JOB_EVOLVE_SERVICE_H
 
 #include "sched/record/state.h"
 
-/* Does nothing if the job of ACTION has changed so that the action no longer fits. True if another cycle must follow. */
-bool sch__service_decided(struct sch_ev *ev, const Mu__ServiceAction *action);
+/* A cycle turns to no further service once it has so many actions, and so another cycle follows. */
+enum { SCH_SERVICE_ACTIONS_MAX = 256 };
 
-/* Node N, which is one of J's, reports that J is ready on PORT there. Does nothing unless J is a running replica. */
-void sch__replica_ready(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n, uint32_t port);
+/* Skips an action whose job has changed so that it no longer fits. True if another cycle must follow. */
+bool sch__services_decided(struct sch_ev *ev, const Mu__Decided *d);
 
 #endif

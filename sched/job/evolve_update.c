@@ -108,6 +108,14 @@ static const uint8_t rules[] = {
     [PB_JobSpec_borrow] = PLAIN | SHARED,
     [PB_JobSpec_replicas] = RUNS | PLAIN,
     [PB_JobSpec_replaces] = NEVER,
+    [PB_JobSpec_replicas_max] = RUNS | PLAIN,
+    [PB_JobSpec_target_load] = RUNS | PLAIN,
+    [PB_JobSpec_scale_down_sec] = RUNS | PLAIN,
+    [PB_JobSpec_health_path] = NEVER,
+    [PB_JobSpec_ready_timeout_sec] = NEVER,
+    [PB_JobSpec_trial_sec] = NEVER,
+    [PB_JobSpec_drain_sec] = NEVER,
+    [PB_JobSpec_allows_gap] = NEVER,
     [PB_JobSpec_notice] = RUNS | PLAIN,
     [PB_JobSpec_notice_count] = RUNS | PLAIN,
 };
@@ -561,6 +569,10 @@ static bool is_for_coordinators(const struct change *c)
 		case PB_JobSpec_nice:
 		case PB_JobSpec_priority:
 		case PB_JobSpec_qos:
+		case PB_JobSpec_replicas:
+		case PB_JobSpec_replicas_max:
+		case PB_JobSpec_scale_down_sec:
+		case PB_JobSpec_target_load:
 		case PB_JobSpec_time_limit_sec:
 		case PB_JobSpec_time_min_sec:
 			break;

@@ -79,7 +79,7 @@ int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, 
 		if (!rc)
 			rc = sch__resolve_submitted(st, spec, author, arena, &want[i], err);
 		if (!rc)
-			rc = sch__service_check_submission(st, spec, author->uid, count > 1, &want[i], err);
+			rc = sch__service_check_submission(st, spec, author, count > 1, &want[i], err);
 	}
 	*ret = want;
 	return rc;

@@ -194,7 +194,8 @@ static void give_way(struct sch_ev *ev, struct sch_job *j, const Mu__Preempt *p)
 		sch__str_set(ev->st, &j->run->note, "preempted because its GPUs were idle");
 	}
 	sch__str_set(ev->st, &j->run->end_detail, detail);
-	if (p->grace_sec)
+	/* A replica has left the list, and finishes its answers. Many servers would abort those at the signal. */
+	if (p->grace_sec && !(sch__rare(j)->replica && sch__since(ev->st, SCH_LEVEL_SERVICE_OBJECTS)))
 		warn(ev, j);
 }
 

@@ -1,6 +1,10 @@
 /* sched/record/job_rare.c: see job_rare.h. */
 #include "sched/record/job_rare.h"
 
+#include <stdlib.h>
+
+#include "proto/base/alloc.h"
+#include "proto/value/service.h"
 #include "sched/record/intern.h"
 
 struct sch_job_rare *sch__rare_own(struct sch_state *st, struct sch_job *j)
@@ -22,6 +26,7 @@ void sch__rare_free(struct sch_state *st, struct sch_job *j)
 		mu__service_state__free_unpacked(j->rare->service, NULL);
 	if (j->rare->replica)
 		mu__replica__free_unpacked(j->rare->replica, NULL);
+	free(j->rare->service_terms);
 	mu_pool_put(&st->rare_pool, j->rare);
 	j->rare = NULL;
 }
@@ -43,6 +48,13 @@ void sch__job_set_resv(struct sch_state *st, struct sch_job *j, const char *name
 		sch__str_set(st, &sch__rare_own(st, j)->resv, name);
 }
 
+static void set_service_terms(struct sch_job_rare *rare, const Mu__JobSpec *spec)
+{
+	if (!rare->service_terms)
+		rare->service_terms = mu_calloc(1, sizeof *rare->service_terms);
+	*rare->service_terms = mu_service_terms(spec);
+}
+
 void sch__job_set_wishes(struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec)
 {
 	if (!j->rare && !is_given(spec->reservation) && !is_given(spec->licenses))
@@ -51,6 +63,8 @@ void sch__job_set_wishes(struct sch_state *st, struct sch_job *j, const Mu__JobS
 
 	sch__str_set(st, &rare->resv_want, spec->reservation);
 	sch__str_set(st, &rare->licenses, spec->licenses);
+	if (rare->service || rare->replica)
+		set_service_terms(rare, spec);
 }
 
 void sch__job_set_time_bounds(struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec)

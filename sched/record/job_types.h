@@ -7,6 +7,7 @@
 #include "sched/bounds.h"
 #include "sched/record/record_types.h"
 
+struct mu_service_terms;
 struct sch_array;
 struct sch_node;
 struct sch_part;
@@ -234,6 +235,7 @@ struct sch_job_rare {
 	uint64_t changed_pos;	     /* as in JobRow */
 	Mu__ServiceState *service;   /* these two as in JobRow; see sched/state/service.h */
 	Mu__Replica *replica;
+	struct mu_service_terms *service_terms; /* of either, from its spec */
 };
 
 /* There may be millions. A field that is zero in most pending jobs belongs in sch_job_rare or sch_run. */

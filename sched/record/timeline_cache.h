@@ -50,7 +50,7 @@ struct sch_occupant {
 	int32_t nice;
 	uint16_t gpus;
 	uint8_t reclaims;
-	bool is_in_reservation : 1;
+	bool is_in_reservation : 1, is_replica : 1;
 	/* Under quotas, by the rows: */
 	bool has_holding : 1, has_guarantee : 1, is_pinned : 1;
 	bool is_safe : 1;      /* nobody may reclaim it */

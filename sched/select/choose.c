@@ -16,6 +16,7 @@
 #include "sched/select/weights.h"
 #include "sched/needs/features.h"
 #include "sched/record/state.h"
+#include "sched/state/service.h"
 #include "sched/state/suspects.h"
 
 #include <assert.h>
@@ -926,7 +927,8 @@ static uint32_t choose_without(const struct mu_bits *last, const struct sch_need
 	return choose_powered(need, o, &others, required, NULL, steps, ret);
 }
 
-/* Suspect nodes are taken only if the other candidates do not suffice, and those that the job has tried come after them. */
+/* Suspect nodes, and those with another replica of the same service, are taken only if the other candidates do not suffice.
+ * Those that the job has tried come after them. */
 uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
 		     const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
 		     uint64_t *steps, struct sch_pick *ret)
@@ -935,12 +937,14 @@ uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
 	MU_CLEANUP(mu_bits_free) struct mu_bits both = {0};
 	uint32_t count = choose_powered(need, o, candidates, required, hint, steps, ret);
 
-	if (need->tried_by)
+	if (need->tried_by) {
 		sch__tried_nodes(o->st, need->tried_by, &tried);
-	if (!any_is_among(ret, count, &o->st->suspect) && !any_is_among(ret, count, &tried))
-		return count;
-	mu_bits_copy(&both, &o->st->suspect);
+		sch__sibling_nodes(o->st, need->tried_by, &both);
+	}
 	mu_bits_or(&both, &tried);
+	if (!any_is_among(ret, count, &o->st->suspect) && !any_is_among(ret, count, &both))
+		return count;
+	mu_bits_or(&both, &o->st->suspect);
 	count = choose_without(&both, need, o, candidates, required, steps, ret);
 	if (!count && need->tried_by)
 		count = choose_without(&tried, need, o, candidates, required, steps, ret);

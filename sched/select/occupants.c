@@ -96,6 +96,7 @@ void sch__occupants_add(const struct sch_state *st, struct sch_timeline_cache *c
 	    .gpus = (uint16_t)MU_MIN(sch__alloc_gpus(a), (uint64_t)UINT16_MAX),
 	    .reclaims = (uint8_t)MU_MIN(job->run->recovery.reclaims, (uint32_t)UINT8_MAX),
 	    .is_in_reservation = sch__rare(job)->resv != NULL};
+	occupant->is_replica = sch__rare(job)->replica != NULL;
 	if (st->accounts.quotas)
 		add_standing(st, job, occupant);
 }

@@ -65,7 +65,7 @@ static bool is_like_no_other(const struct sch_job *job)
 	bool has_own_terms =
 	    job->het_count || job->several_qos || job->shape->switches || job->array_throttle;
 
-	return resumes || has_own_terms || !job->shape->by_partition;
+	return resumes || has_own_terms || sch__rare(job)->replica || !job->shape->by_partition;
 }
 
 static struct sch_class_key key_of(const struct sch_job *job)

@@ -534,7 +534,6 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 		      row->plan_gpus, row->n_plan_gpus);
 	sch__plan_set_gpus(st, j, row->plan_gpu_set, row->n_plan_gpu_set);
 	sch__plan_set_detail(st, j, row->plan_detail);
-	sch__service_set(st, j, row->service, row->replica);
 	j->plan_claim = row->plan_claim;
 	j->special_exit = row->special_exit;
 	j->errands = row->errands;
@@ -588,6 +587,7 @@ static void load_job(struct sch_state *st, struct sch_job *j, const Mu__JobRow *
 	j->several_qos = row->spec->qos && strchr(row->spec->qos, ',');
 	j->wait_nodes = row->spec->wait_all_nodes;
 	sch__job_set_time_bounds(st, j, row->spec);
+	sch__service_set(st, j, row->service, row->replica);
 	sch__job_set_wishes(st, j, row->spec);
 	j->who = load_owner(st, row, before->who);
 	load_plain(st, j, row, before);

@@ -1,6 +1,7 @@
 /* sched/state/service.c: see service.h. */
 #include "sched/state/service.h"
 
+#include "proto/value/service.h"
 #include "proto/value/units.h"
 #include "sched/record/intern.h"
 #include "sched/record/job_rare.h"
@@ -53,4 +54,56 @@ struct sch_job *sch__service_named(const struct sch_state *st, uint32_t uid, con
 			break;
 	}
 	return NULL;
+}
+
+struct sch_job *sch__replica_next(const struct sch_state *st, uint32_t service, const struct sch_job *after)
+{
+	uint64_t key = sch__service_key(service, after ? after->id : 0);
+	struct sch_job *next = mu_map_next_u64(&st->services, key + 1, &key);
+
+	return next && key >> 32 == service ? next : NULL;
+}
+
+bool sch__replica_runs(const struct sch_job *j)
+{
+	return j->state == JOB_RUNNING && !j->run->preempt_end_usec && !j->run->stopped;
+}
+
+bool sch__replica_is_listed(const struct sch_job *j)
+{
+	return sch__rare(j)->replica && mu_replica_is_listed(j->rare->replica) && sch__replica_runs(j);
+}
+
+bool sch__replica_relies_on(const struct sch_job *j, const struct sch_node *n)
+{
+	const Mu__Replica *replica = sch__rare(j)->replica;
+
+	if (!replica || !replica->ready_usec || replica->lapse || replica->withdrawn_usec)
+		return false;
+	return sch__replica_runs(j) && sch__same(replica->node, n->row->name);
+}
+
+void sch__sibling_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes)
+{
+	const struct sch_job *j = sch__job(st, id), *other = NULL;
+	const Mu__Replica *replica = j ? sch__rare(j)->replica : NULL;
+
+	while (replica && (other = sch__replica_next(st, replica->service, other))) {
+		if (!sch__replica_runs(other) || other->rare->replica->withdrawn_usec)
+			continue;
+		for (uint32_t i = 0; i < other->run->alloc_count; i++)
+			if (other->run->alloc[i].node)
+				mu_bits_set(nodes, other->run->alloc[i].node->rank);
+	}
+}
+
+void sch__service_failed_nodes(const struct sch_state *st, const struct sch_job *service,
+			       struct mu_bits *nodes)
+{
+	for (size_t i = 0; service && i < service->rare->service->n_failed_node; i++) {
+		const struct sch_node *n = sch__node(st, service->rare->service->failed_node[i]);
+
+		if (n)
+			mu_bits_set(nodes, n->rank);
+	}
 }

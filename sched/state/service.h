@@ -7,9 +7,6 @@
 
 #include "sched/record/state.h"
 
-/* How long a replica goes on after it has left the list of addresses, so that proxies learn of that first. */
-enum { SCH_REPLICA_NOTICE_SEC = 5 };
-
 static inline uint64_t sch__service_key(uint32_t service, uint32_t replica)
 {
 	return (uint64_t)service << 32 | replica;
@@ -25,5 +22,19 @@ void sch__service_index(struct sch_state *st, const struct sch_job *j, int sign)
 struct sch_job *sch__service(const struct sch_state *st, uint32_t id);
 /* The service of user UID that has WORD as its ID or name, or NULL. */
 struct sch_job *sch__service_named(const struct sch_state *st, uint32_t uid, const char *word);
+
+/* Returns the replica of SERVICE that follows AFTER, or with NULL its first one. NULL if there is no more. */
+struct sch_job *sch__replica_next(const struct sch_state *st, uint32_t service, const struct sch_job *after);
+/* Whether J runs, and is neither stopped nor being preempted. */
+bool sch__replica_runs(const struct sch_job *j);
+/* Whether J is a replica that is in the list of addresses. */
+bool sch__replica_is_listed(const struct sch_job *j);
+/* Whether J is a replica that is ready on N, listed or not, and has not been withdrawn. */
+bool sch__replica_relies_on(const struct sch_job *j, const struct sch_node *n);
+/* If the job ID is a replica, sets in NODES the ranks of those on which its service has others that stay. */
+void sch__sibling_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes);
+/* Sets in NODES the ranks of those on which replicas of SERVICE have failed. SERVICE may be NULL. */
+void sch__service_failed_nodes(const struct sch_state *st, const struct sch_job *service,
+			       struct mu_bits *nodes);
 
 #endif

@@ -7,6 +7,7 @@
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
+#include "sched/state/service.h"
 
 enum { FAILED_JOBS_MAX = 1024 };
 
@@ -112,6 +113,8 @@ void sch__tried_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *n
 	const struct sch_job *j = sch__job(st, id);
 	const Mu__NodeTrials *trials = j && j->run ? j->run->recovery.trials : NULL;
 
+	if (j && sch__rare(j)->replica)
+		sch__service_failed_nodes(st, sch__service(st, j->rare->replica->service), nodes);
 	for (size_t i = 0; trials && i < trials->n_trial; i++) {
 		const struct sch_node *n =
 		    trials->trial[i]->node ? sch__node(st, trials->trial[i]->node) : NULL;

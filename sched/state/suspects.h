@@ -19,7 +19,7 @@ void sch__suspect_clear(struct sch_state *st, struct sch_node *n);
 
 /* Whether J, or a task of its array, is among the failures of N. */
 bool sch__failed_on(const struct sch_node *n, const struct sch_job *j);
-/* Sets the ranks of the nodes that the job ID has tried in NODES. */
+/* Sets the ranks of the nodes that the job ID has tried, or on which its service has failed, in NODES. */
 void sch__tried_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes);
 /* The nodes that a job can wait for instead: those in service, and those whose drain ends within minutes. */
 void sch__alternative_nodes(const struct sch_state *st, struct mu_bits *ret);

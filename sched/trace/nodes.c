@@ -14,6 +14,7 @@
 #include "sched/select/pack.h"
 #include "sched/select/weights.h"
 #include "sched/state/queue.h"
+#include "sched/state/service.h"
 #include "sched/state/suspects.h"
 
 struct survey {
@@ -22,7 +23,7 @@ struct survey {
 	const struct sch_need *need;
 	struct sch_overlay rooms;
 	struct sch_pick smallest;
-	struct mu_bits chosen, with_room, tried;
+	struct mu_bits chosen, with_room, tried, siblings;
 	struct sch_choice_notes notes;
 	enum mu_trace_cause *packing_loss; /* by rank */
 
@@ -59,6 +60,7 @@ static enum mu_trace_cause drawback_of(const struct survey *s, struct sch_node *
 		bool applies;
 	} drawbacks[] = {
 	    {TRACE_TRIED, mu_bits_test(&s->tried, n->rank)},
+	    {TRACE_HAS_SIBLING, mu_bits_test(&s->siblings, n->rank)},
 	    {TRACE_SUSPECT, mu_bits_test(&s->c->st->suspect, n->rank)},
 	    {TRACE_SHARED_CPUS, must_share_cpus(s, n)},
 	    {TRACE_NOT_PREFERRED, prefer && !sch__features_match(prefer->text, n, SCH_ANY_CHOICE)},
@@ -279,10 +281,12 @@ void sch__trace_nodes(struct sch_cycle *c, const struct sch_placement *p,
 		view.own = SCH_OWN_CLAIMS;
 	own.view = &view;
 	struct survey s = {.c = c, .p = p, .need = search->need, .rooms = sch__searched_rooms(c, &own)};
-	struct mu_bits *sets[] = {&s.chosen, &s.with_room, &s.tried, &s.leaves, &s.drawbacks};
+	struct mu_bits *sets[] = {&s.chosen, &s.with_room, &s.tried, &s.siblings, &s.leaves, &s.drawbacks};
 
-	if (s.need->tried_by)
+	if (s.need->tried_by) {
 		sch__tried_nodes(c->st, s.need->tried_by, &s.tried);
+		sch__sibling_nodes(c->st, s.need->tried_by, &s.siblings);
+	}
 	survey_chosen_nodes(&s);
 	add_obstacles(&s, &own, facts);
 	sch__fact(facts, (struct sch_fact){.cause = add_nodes_with_room(&s, &own, rule, facts)});

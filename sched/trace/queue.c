@@ -36,6 +36,8 @@ struct sch_fact sch__trace_route(const struct sch_job *job, const struct sch_sco
 		return (struct sch_fact){has_room ? TRACE_WITHIN_QUOTA : TRACE_IN_PLACE_OF_OWN,
 					 .name = owner ? owner->row->account : NULL};
 	}
+	if (sch__rare(job)->replica && !job->plan_claim)
+		return (struct sch_fact){.cause = TRACE_TOOK_PLACE};
 	return (struct sch_fact){.cause = job->plan_claim ? TRACE_HAD_CLAIM : TRACE_RESUMED};
 }
 

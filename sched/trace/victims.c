@@ -103,6 +103,9 @@ static struct sch_fact why_ranked_higher(const struct survey *s, const struct sc
 	const struct sch_qos *qos = sch__qos(s->st, sch__text(own->qos)),
 			     *other_qos = sch__qos(s->st, sch__text(other->qos));
 
+	if (v->is_serving && !s->costliest->is_serving)
+		return (struct sch_fact){TRACE_HIGHER_RANK,
+					 .name = "being a replica that fits its account's quota"};
 	if (part && other_part && sch__tier(part) > sch__tier(other_part))
 		return (struct sch_fact){TRACE_HIGHER_RANK, .name = "PriorityTier"};
 	if (qos && other_qos && qos->row->priority > other_qos->row->priority)

@@ -130,3 +130,17 @@ tests:
             exp_annotations:
               summary: GPU 2 of n1 is allocated but idle
               description: squeue -w n1 lists the node's jobs.
+  - name: A service is down, and PrivateData hides that of another cluster
+    interval: 1m
+    input_series:
+      - {series: 'muster_service_down{job="open", instance="c1", job_id="7", user="ann", name="llm"}', values: 1x15}
+      - {series: 'muster_partition_services{job="open", instance="c1", partition="gpu", condition="Down"}', values: 1x15}
+      - {series: 'muster_partition_services{job="private", instance="c1", partition="gpu", condition="Down"}', values: 1x15}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: MusterServiceDown
+        exp_alerts:
+          - exp_labels: {job: open, job_id: "7", user: ann, name: llm, severity: warning}
+            exp_annotations: {summary: A service has no ready replica, description: It is llm of ann; see muster why 7.}
+          - exp_labels: {job: private, partition: gpu, severity: warning}
+            exp_annotations: {summary: A service has no ready replica, description: It is in partition gpu; muster services names it.}

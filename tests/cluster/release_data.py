@@ -146,6 +146,8 @@ def check_answers(c, answers, when, *options, env=None):
         seen = c.run(*query.split(), *options, env=dict(UTC, **(env or {}))).ok().out
         if "--quota" in query and "QuotaHomes" not in expected:  # Releases up to 0.7.0 lack this last column.
             seen = "".join(line.rpartition("|")[0] + "\n" for line in seen.splitlines())
+        if query.startswith("squeue") and " -n " not in query:  # They also list services that are not named.
+            seen, expected = (re.sub(r".*\|PENDING\|Service\|.*\n", "", text) for text in (seen, expected))
         equal(corrected(seen), corrected(expected), "%s, %s" % (query, when))
 
 

@@ -70,7 +70,7 @@ def make_jobs(c):
     for options in OTHERS:
         c.sbatch("-H", "--wrap", "true", *options.split())
     c.run("scrontab", "-", stdin="@yearly true\n").ok()
-    c.sbatch("-Jllm", "--replicas=1", "--mem=50", "-o", "/dev/null", "--wrap", READY)
+    c.sbatch("-Jllm", "--replicas=1-2", "--target-load=4", "--scale-down-delay=60", "--mem=50", "-o", "/dev/null", "--wrap", READY)
     wait_until("a ready replica", 30, lambda: c.run("muster", "services", "llm", "--addresses").ok().out)
     return full
 

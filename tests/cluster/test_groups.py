@@ -46,7 +46,7 @@ def test_scrontab_of_a_former_member(t):
     service = c.sbatch("-Js", "-plab", "--replicas=1", "--begin=now+2days", "--wrap", "true", user=USER)
 
     def held():
-        return [line[0] for line in c.run("squeue", "-h", "-S", "j", "-o", "%j %Q").ok().out.splitlines() if line.endswith(" 0")]
+        return [line[0] for line in c.run("squeue", "-hna,b,c,s", "-Sj", "-o%j %Q").ok().out.splitlines() if line.endswith(" 0")]
 
     def set_member(old, new):
         with open("/etc/group", "r+") as f:

@@ -11,7 +11,8 @@ REASON = "held after a restore: it may already have run"
 
 
 def reasons(c):
-    return dict(line.split("|") for line in c.run("squeue", "-h", "-t", "pending", "-o", "%j|%r").ok().out.splitlines())
+    listed = "".join(c.run("squeue", "-h", which, "-o", "%j|%r").ok().out for which in ("--states=pending", "--name=service"))
+    return dict(line.split("|") for line in listed.splitlines())
 
 
 def wait_ended(c, *jobs):

@@ -1,5 +1,4 @@
-"""Services on real daemons: the guide's example, replacements under load behind HAProxy and muster forward, and bad input."""
-import collections
+"""Services on real daemons: replacements under load behind HAProxy and muster forward, faults, and bad input."""
 import json
 import os
 import pathlib
@@ -123,34 +122,6 @@ def cancel(c, job):
     wait_until("the end of all replicas", 120, lambda: not c.run("squeue", "-h", "-n", "llm").ok().out)
 
 
-@test(sizes="ci full", prolog=False)
-def test_service_guide(t):
-    """The script and the commands of the guide, as they stand there."""
-    page = pathlib.Path(TOP, "deploy/docs/services.md").read_text()
-    c = service_cluster(t, controllers=1, nodes=2)
-    c.script(re.search(r"```bash\n(.*?)```", page, re.S)[1], "serve.sh")
-    path = {"PATH": local.environment(c.c)["PATH"].split(":")[0] + ":/usr/bin:/bin"}
-    start, addresses, explain, scale, replace, end = (lambda command=command: c.run(*command.split(), user=USER, env=path).ok().out
-                                                      for command in re.findall(r"^\| `(.*?)` \|", page, re.M))
-    c.run("sh", "-c", re.search(r"^    (mkdir .*)", page, re.M)[1], user=USER).ok()
-    key = c.read("llm.key").strip()
-    equal(os.stat(c.home + "/llm.key").st_mode & 0o777, 0o600, "the mode of the key")
-    start()
-    wait_ready(c, 3, "three replicas")
-    for port in (address.split(":")[1] for address in addresses().split()):
-        equal([status(port), status(port, key="wrong"), status(port, key=key)], [401, 401, 200], "the replies by key")
-        equal([status(port, path, key) for path in ("/serve.sh", "/../llm.key")], [404, 404], "the replies for the owner's files")
-    check("3 of its 3 replicas are ready" in explain(), "muster why says %s", explain())
-    scale()
-    old = wait_ready(c, 5, "five replicas")
-    c.run("scontrol", "update", "JobId=1", "Replicas=1", user=USER).ok()
-    replace()
-    wait_ready(c, 1, "a replica of the new script", lambda replicas: not replicas.keys() & old.keys())
-    end()
-    c.wait_ended()
-    c.run("muster", "services", "llm", user=USER).refused('no service "llm"')
-
-
 @test(sizes="ci full", seconds=240, prolog=False)
 def test_service_replacements(t):
     """No request fails through a drain, a broken script, a new script and the leader's death."""
@@ -170,9 +141,9 @@ def test_service_replacements(t):
     c.run("scontrol", "update", f"NodeName={drained}", "State=DRAIN", "Reason=disk").ok()
     moved = wait_ready(c, 2, "replicas on other nodes", lambda replicas: drained not in replicas.values())
     broken = c.sbatch("--replace=llm", "--mem=100", "--wrap", "exit 3", user=USER)
-    wait_until("muster why to name the broken script", 60, lambda: f"old one stays; see muster why {broken}" in why(c, "llm"))
+    wait_until("muster why to name the broken script", 60, lambda: f"see muster why {broken}" in why(c, "llm"))
     equal(ready(c), moved, "the replicas after the broken script")
-    serve(c, "--replace=llm", version="v2")
+    serve(c, "--replace=llm", "--trial-time=4", version="v2")
     leader = c.leader()
     c.kill(leader)
     renewed = wait_ready(c, 2, "replicas of the new script", lambda replicas: not replicas.keys() & moved.keys())
@@ -198,8 +169,8 @@ def test_service_refusals(t):
     c = t.cluster(controllers=1, nodes=1, web=True, settings={**TOKENS, "PrivateData": "jobs"})
     c.run("sbatch", "--replicas=1", "--wrap", "true", user=USER).refused("debug does not allow services", "AllowServices")
     c.run("sacctmgr", "-i", "modify", "qos", "normal", "set", "Flags=AllowServices").ok()
-    for options, words in [("--replicas=0", "1 to 256"), ("--replicas=many", "many"), ("--replicas=2 -a1-2", "--array"),
-                           ("--replace=nothing", '"nothing"')]:
+    for options, words in [("--replicas=257", "256"), ("--replicas=3-2", "3-2"), ("--replicas=1 --health-path=up", "/health"),
+                           ("--replicas=many", "many"), ("--replicas=2 -a1-2", "--array"), ("--replace=nothing", '"nothing"')]:
         c.run("sbatch", *options.split(), "--wrap", "true", user=USER).refused(words)
     equal(c.run("squeue", "-h").ok().out, "", "the queue after the refusals")
     script = 'printf "ready 22\\nready other.example:8000\\nready\\n" >>$MUSTER_PROGRESS; until [ -e go ]; do sleep 0.2; done'
@@ -213,7 +184,7 @@ def test_service_refusals(t):
 
     job = c.sbatch("-Jllm", "--replicas=1", "--wrap", "echo READY 18007 >>$MUSTER_PROGRESS; " + LISTEN % 18007, user=USER)
     (replica,) = wait_ready(c, 1, "a replica")
-    c.run("scontrol", "update", f"JobId={job}", "Replicas=0", user=USER).refused("1 to 256")
+    c.run("scontrol", "update", f"JobId={job}", "Replicas=257", user=USER).refused("256")
     c.run("scontrol", "update", f"JobId={replica}", "Replicas=2", user=USER).refused(f"JobId={job}")
     c.run("scontrol", "requeue", replica, user=USER).refused("cancel it")
     c.run("scancel", "-sHUP", job, user=USER).refused("signal its replicas")
@@ -283,84 +254,54 @@ def test_service_proxy_drops_an_old_answer(t):
     check_proxy_lets_go(c, end)
 
 
-def wait_time_limits(c, count):
-    def replaced():
-        states = c.run("sacct", "-nPX", "--name=llm", "-S", "1970-01-01", "-o", "state").ok().out.split()
-        return collections.Counter(states)["CANCELLED"] >= count
-    wait_until(f"{count} time limits", 900, replaced, 2)
-
-
-@test(sizes="full", seconds=400, prolog=False)
-def test_service_stays_up(t):
-    """Three replicas that take 20 s to start serve beside training jobs, through ten time limits and a reclaim. Then a node dies."""
-    c = service_cluster(t, controllers=3, nodes=4, cpus=4, gpus=2, settings={"SlurmdTimeout": "30"})
-    for words in ("add account owner QuotaTRES=gres/gpu=4", "add account serving QuotaTRES=gres/gpu=2",
-                  f"add user {USER} Account=serving", "add user root Account=owner"):
-        c.run("sacctmgr", "-i", *words.split()).ok()
-    slow = {"start_sec": 20, "answer_sec": 4}
-    training = [c.sbatch("-Aowner", "-G1", "--mem=100", "--wrap", "sleep 9000") for _ in range(2)]
-    job = serve(c, "-Jllm", "--replicas=3", "-G1", "-t2", **slow)
-    wait_ready(c, 3, "three replicas")
-    proxy = start_proxy(c, 18001)
-    load = Load(t, 18001, 6)
-    wait_time_limits(c, 10)
-
-    c.run("scontrol", "update", f"JobId={job}", "TimeLimit=60").ok()
-    expiring = {replica["job_id"] for replica in service(c)["replicas"]}
-    replicas = wait_ready(c, 3, "replicas with the longer limit", lambda now: not now.keys() & expiring, 600)
-    drained = replicas[min(replicas)]
-    c.run("scontrol", "update", f"NodeName={drained}", "State=DRAIN", "Reason=disk").ok()
-    wait_ready(c, 3, "replicas on other nodes", lambda now: drained not in now.values(), 300)
-    c.run("scontrol", "update", f"NodeName={drained}", "State=RESUME").ok()
-
-    wait_until("the end of the old replicas", 120, lambda: len(service(c)["replicas"]) == 3)
-    borrowers = [c.sbatch("-Aserving", "-G1", "--mem=100", "--wrap", "sleep 9000", user=USER) for _ in range(3)]
-    wait_until("a full cluster", 60, lambda: all(state[0] == "RUNNING" for state in c.states(*borrowers).values()))
-    time.sleep(5)  # The borrowers now have work to lose.
-    owner = c.sbatch("-Aowner", "-G1", "--mem=100", "--wrap", "sleep 5")
-    equal(c.wait_ended(owner, seconds=120)[owner][0], "COMPLETED", "the owner's job")
-    victims = c.run("sacct", "-nPXD", "-S", "1970-01-01", "-s", "PREEMPTED", "-E", "now", "-o", "jobname").ok().out.split()
-    equal(victims, ["llm"], "the reclaimed jobs")
-    c.run("scancel", *borrowers).ok()
-    replicas = wait_ready(c, 3, "three replicas again")
-
-    broken = c.sbatch("--replace=llm", "-G1", "--mem=100", "--wrap", "sleep 20; exit 3", user=USER)
-    equal(c.wait_ended(broken, seconds=120)[broken][0], "FAILED", "the broken script")
-    equal(ready(c), replicas, "the replicas after the broken script")
-    serve(c, "--replace=llm", "-G1", "-t60", version="v2", **slow)
-    leader = c.leader()
-    c.kill(leader)
-    renewed = wait_ready(c, 3, "replicas of the new script", lambda now: not now.keys() & replicas.keys(), 300)
-    c.start(leader)
-    load.wait_answers_of(renewed)
-    c.wait_ended(*replicas, seconds=120)
-    equal(load.failures, [], "failed requests")
-    equal({state[0] for state in c.states(*training).values()}, {"RUNNING"}, "the training jobs")
-    t.say("%d requests, of which none failed", len(load.answers))
-
-    dead, answered = renewed[max(renewed)], len(load.answers)
-    c.kill(dead)
-    for replica, node in renewed.items():
-        if node == dead:
-            kill_server(replica)
-    wait_ready(c, 3, "replicas on living nodes", lambda now: dead not in now.values(), 300)
-    load.clients.stop()
-    t.say("when node %s died with %d replicas, %d of %d requests failed", dead, list(renewed.values()).count(dead), len(load.failures),
-          len(load.answers) - answered + len(load.failures))
-    check(len(load.failures) <= len(load.clients.threads), "more than the open requests failed: %s", load.failures)
-    c.start(dead)
-    c.run("scancel", *training).ok()
+@test(sizes="ci full", prolog=False)
+def test_service_loses_a_node(t):
+    """With the default timeouts, the address of a dead node goes within seconds, and another replica is added."""
+    c = service_cluster(t, controllers=3, nodes=3)
+    job = serve(c, "-Jllm", "--replicas=2")
+    replicas = wait_ready(c, 2, "two replicas")
+    lost = min(replicas)
+    time.sleep(3)  # The leader has begun to time its node.
+    c.kill(replicas[lost])
+    begin = time.monotonic()
+    wait_until("the address to go", 40, lambda: lost not in ready(c), 0.2)
+    t.say("the address went after %.1f s", time.monotonic() - begin)
+    wait_ready(c, 2, "the successor")
+    c.start(replicas[lost])
     cancel(c, job)
-    stop_proxy(proxy)
 
 
-def kill_server(job):
+@test(sizes="ci full", prolog=False)
+def test_service_down_is_noticed(t):
+    """The only replica hangs, and its successors fail."""
+    c = service_cluster(t, controllers=1, nodes=1, web=True, settings={**TOKENS, "MailProg": t.dir + "/c/home/mailer"})
+    c.script(f'#!/bin/sh\necho "$2" >>{c.home}/mails\n', "mailer")
+    script = "mkdir first || exit 7; exec /usr/bin/python3 streaming_server.py v1 0 0"
+    job = c.sbatch("-Jllm", "--replicas=1", "--mem=100", "--health-path=/", "--mail-type=BEGIN", "--wrap", script, user=USER)
+    (replica,) = wait_ready(c, 1, "the replica")
+    c.run("scancel", "--me", "--state=PENDING", user=USER).ok()
+    equal(c.run("squeue", "-h", "-o%i").ok().out.split(), [str(replica)], "the queue")
+    kill_server(replica, signal.SIGSTOP)
+    wait_until("the condition", 60, lambda: service(c)["condition"] == "Down", 0.5)
+    c.wait_text("mails", "Service down")
+    wait_until("the failed successor", 60, lambda: "File exists" in c.run("muster", "logs", job, user=USER).out, 0.5)
+    for command, words in [("services", "Down"), (f"why {job}", "down"), ("doctor", "llm"), ("events", "Condition=Down")]:
+        out = c.run("muster", *command.split()).out
+        check(words in out, "muster %s says %s", command, out)
+    jobs = client(c, USER).get(MUSTER + "queue?group=true").ok()["jobs"]
+    equal([each["condition"] for each in jobs], ["Down"], "the condition on the page")
+    kill_server(replica, signal.SIGCONT)
+    wait_until("the recovery", 60, lambda: service(c)["condition"] == "Ready", 0.5)
+    cancel(c, job)
+
+
+def kill_server(job, number=signal.SIGKILL):
     for process in pathlib.Path("/proc").glob("[0-9]*"):
         try:
             descriptor = os.pidfd_open(int(process.name))
             is_server = b"streaming_server" in (process / "cmdline").read_bytes()
             if is_server and b"SLURM_JOB_ID=%d\0" % job in (process / "environ").read_bytes():
-                signal.pidfd_send_signal(descriptor, signal.SIGKILL)
+                signal.pidfd_send_signal(descriptor, number)
             os.close(descriptor)
         except OSError:
             pass

@@ -29,6 +29,7 @@ READS_STORED_DATA = {
     "proto/layout/released_request": "the rows of old jobs",
     "proto/schema/released_text": "the messages in old rows",
     "sched/policy/released_homes": "the rows of runs without homes",
+    "sched/service/released_rows": "the rows of services without places, revisions and conditions",
     "log/tools/archive/auditor": "archives, with the programs of their releases",
     "query/store/deleted": "the deleted rows of old positions",
 }
@@ -36,6 +37,7 @@ READS_STORED_DATA = {
 RAISES_VERSION = {
     "log/ctld/policy/upgrade": "raises the cluster's",
     "log/ctld/policy/level_hold": "holds it",
+    "log/ctld/watch/replica_nodes:may_log": "keeps its event out of the log until every voter knows it",
     "log/ctld/watch/history_servers": "finds the history servers that could not follow",
     "log/ctld/runtime/own_config:ctl_own_config_offer": "waits until the leader has raised that of old data",
     "cli/adopt": "waits for the rise",
@@ -47,6 +49,7 @@ RAISES_VERSION = {
     "query/store/keep:read_pace": "purges no environment that a leader of the previous release counts on",
     "sched/apply/admit:check_manager_level": "keeps a node's manager out of the log until every voter knows that field",
     "sched/apply/admit_request:sch__admit_node_counts": "keeps node counts out of the log until every voter knows them",
+    "sched/job/service_request:sch__service_check_level": "does the same for the options of services",
     "sched/apply/admit:check_event_level": "keeps an event out of the log until every voter knows its type",
 }
 

@@ -16,7 +16,7 @@ site_checks = files(
   '../site/checks/shortcuts.c',
   '../site/checks/trace.c',
 )
-scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c', 'runner/answer_statements.c', 'runner/answers.c', 'runner/event_words.c', 'runner/labels.c', 'runner/scenario.c', 'runner/spec_words.c', 'runner/account_words.c', 'runner/resv_words.c', 'runner/dynamic_words.c', 'runner/enroll_words.c', 'runner/failure_words.c', 'runner/faults.c', 'runner/import_words.c', 'runner/power_words.c', 'runner/quota_words.c', 'runner/node_devices.c', 'runner/recurring_words.c', 'runner/looks.c', 'runner/work_words.c', 'runner/race_words.c', 'runner/recorded.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
+scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c', 'runner/answer_statements.c', 'runner/answers.c', 'runner/event_words.c', 'runner/labels.c', 'runner/scenario.c', 'runner/spec_words.c', 'runner/account_words.c', 'runner/resv_words.c', 'runner/dynamic_words.c', 'runner/enroll_words.c', 'runner/failure_words.c', 'runner/faults.c', 'runner/import_words.c', 'runner/power_words.c', 'runner/quota_words.c', 'runner/node_devices.c', 'runner/recurring_words.c', 'runner/replica_words.c', 'runner/looks.c', 'runner/work_words.c', 'runner/race_words.c', 'runner/recorded.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_scenarios = run_command('sh', '-c', 'ls ' + meson.current_source_dir() / 'scenarios' + '/*.scn', check: true).stdout().strip().split('\n')
 # These take a second or more each.
 long_scenario_names = ['checkpoint_bound', 'limit_reasons', 'quota_many_licenses', 'quota_stuck_jobs', 'slices_labels', 'slices_power',

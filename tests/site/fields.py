@@ -47,6 +47,7 @@ VALID = {
     "trigger_set": ".trigger.types=1 .trigger.program=/bin/true",
     "trigger_clear": ".uid=0",
     "tokens_revoked": ".uid=0",
+    "service_request": ".job=$pending .kind=1",
 }
 
 # Plausible texts, by a part of the field's name. The first row that fits is used.

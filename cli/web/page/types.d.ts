@@ -25,7 +25,7 @@ interface Job extends JobLabel {
   idle_gpus?: IdleGpuMark;
   gpu_use?: CurrentGpuUse; gpus_idle?: number; checkpoint_sec?: number; deadline?: Deadline;
   /** The ID of the service that it is, or is a replica of. */
-  service?: number; ready?: boolean;
+  service?: number; condition?: string; ready?: boolean;
   /** Present if it stands for a whole array or service. */
   group?: JobGroup;
 }

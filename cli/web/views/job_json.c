@@ -18,7 +18,7 @@ const char view_job_summary_fields[] =
     "partition reason reason_detail priority cpus_total node_list submit_usec start_usec end_usec "
     "plan_start_usec time_limit_sec suspend_usec suspended_usec restarts held_by_admin idle_gpus "
     "checkpoint_sec resv_end_usec preempt_end_usec reclaimed_for reclaim_usec reclaim_grace_sec service "
-    "replica spec.replicas";
+    "replica spec.replicas spec.replicas_max";
 
 uint64_t view_job_gpus(const Mu__JobRow *job)
 {
@@ -102,6 +102,8 @@ void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec
 		json_number(j, "checkpoint_sec", job->checkpoint_sec);
 	if (job->service || job->replica)
 		json_number(j, "service", job->replica ? job->replica->service : job->id);
+	if (job->service && job->service->condition_usec && pending)
+		json_text(j, "condition", mu_service_condition_word(job->service->condition));
 	if (job->replica)
 		json_bool(j, "ready", mu_replica_is_ready(job));
 	json_number(j, "restarts", job->restarts);

@@ -250,6 +250,7 @@ static int make_query(struct web_request *r, Mu__Query *query)
 	query->has_with_starts = query->with_starts = true;
 	cli_job_fields_add(query, view_job_label_fields, &r->arena);
 	cli_job_fields_add(query, view_job_summary_fields, &r->arena);
+	query->has_without_services = query->without_services = states != NULL;
 	if (!states)
 		view_query_active_jobs(r, query);
 	else if (cli_filter_states(&r->cli, states, query, &r->err))
@@ -303,11 +304,14 @@ static void add_idle_gpus(struct queue *q)
 			entries[holders[i].entry].key += use.item[next++]->idle;
 }
 
-static void write_group(struct mu_json *j, const struct group *group, const Mu__JobSpec *spec)
+static void write_group(struct mu_json *j, const struct group *group, const Mu__JobRow *job)
 {
+	const Mu__JobSpec *spec = cli_job_spec(job);
+	struct mu_service_terms terms = mu_service_terms(spec);
+
 	json_object(j, "group");
 	json_text(j, "tasks", spec->array);
-	json_unsigned(j, "replicas", spec->replicas);
+	json_unsigned(j, "replicas", job->service ? mu_service_wanted(&terms, job->service) : 0);
 	json_unsigned(j, "running", group->running);
 	json_unsigned(j, "pending", group->pending);
 	json_unsigned(j, "ready", group->ready);
@@ -331,7 +335,7 @@ static void write_job(struct mu_json *j, struct queue *q, const struct entry *en
 	if (q->order == BY_IDLE)
 		json_number(j, "gpus_idle", llabs(entry->key));
 	if (entry->group)
-		write_group(j, entry->group, cli_job_spec(job));
+		write_group(j, entry->group, job);
 	else
 		view_gpu_use_json(j, use, entry->id, NULL);
 	json_object_end(j);

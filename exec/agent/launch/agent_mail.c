@@ -183,6 +183,9 @@ static bool choose_mail(Mu__Errand errand, struct mail *mail)
 		mail->kind = MAIL_INVALID_DEPEND;
 		mail->state = JOB_PENDING;
 		return true;
+	case MU__ERRAND__ERRAND_MAIL_SERVICE_DOWN:
+		mail->kind = MAIL_SERVICE_DOWN;
+		return mail_is_requested(mail->job, mail->kind);
 	case MU__ERRAND__ERRAND_MAIL_END:
 		mail->kind = end_kind(mail->job, mail->state != JOB_CANCELLED);
 		return true;

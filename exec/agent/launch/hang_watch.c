@@ -1,6 +1,7 @@
 /* exec/agent/launch/hang_watch.c: see hang_watch.h. */
 #include "exec/agent/launch/hang_watch.h"
 
+#include "exec/agent/launch/replica_watch.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/run_progress.h"
@@ -84,7 +85,7 @@ static uint32_t progress_signs(const struct agent_attempt *t)
 	const Mu__HangWatch *w = t->record->hang_watch;
 	uint32_t signs = 0;
 
-	if (t->record->progress && limit_sec(t, MU_HANG_PROGRESS))
+	if (t->record->progress && !t->record->progress->has_only_served && limit_sec(t, MU_HANG_PROGRESS))
 		signs |= MU_SIGN_REPORTED;
 	for (enum mu_hang_kind kind = 0; w->has_silent_sec && kind < MU_HANG_KINDS; kind++)
 		if (w->silent_sec < limit_sec(t, kind))
@@ -176,6 +177,7 @@ void hang_watch_timer(struct agent *a)
 		if (is_watched(t) && !keeper_is_frozen(t))
 			tick(t);
 	}
+	replica_watch_tick(a);
 }
 
 int64_t hang_watch_due(const struct agent *a)

@@ -9,6 +9,8 @@
 
 #include "proto/base/map.h"
 
+#define ANY_REMOTE_PORT UINT32_MAX
+
 enum { DESCRIPTORS_MAX = 100000, INODE_COLUMN = 9, TARGET_BYTES = 48 };
 
 struct search {
@@ -36,8 +38,9 @@ static void add_sockets(const char *table, uint32_t local_port, uint32_t remote_
 
 		while (count <= INODE_COLUMN && (column[count] = strtok_r(count ? NULL : line, " ", &rest)))
 			count++;
-		if (count <= INODE_COLUMN || port_of(column[1]) != local_port ||
-		    port_of(column[2]) != remote_port)
+		if (count <= INODE_COLUMN || port_of(column[1]) != local_port)
+			continue;
+		if (remote_port == ANY_REMOTE_PORT ? !port_of(column[2]) : port_of(column[2]) != remote_port)
 			continue;
 		uint64_t inode = strtoull(column[INODE_COLUMN], NULL, 10);
 
@@ -103,9 +106,21 @@ bool job_has_connection(const struct agent *a, const struct agent_attempt *t, ui
 	return count_sockets(a, t, local_port, remote_port).seen > 0;
 }
 
-bool job_owns_port(const struct agent *a, const struct agent_attempt *t, uint32_t port)
+enum port_holder job_port_holder(const struct agent *a, const struct agent_attempt *t, uint32_t port)
 {
 	struct search s = count_sockets(a, t, port, 0);
 
-	return s.sockets > 0 && s.seen == s.sockets;
+	if (!s.sockets)
+		return PORT_FREE;
+	return s.seen == s.sockets ? PORT_OF_JOB : PORT_OF_OTHERS;
+}
+
+bool port_has_connections(uint32_t port)
+{
+	struct search s = {0};
+
+	add_sockets("/proc/net/tcp", port, ANY_REMOTE_PORT, &s);
+	add_sockets("/proc/net/tcp6", port, ANY_REMOTE_PORT, &s);
+	mu_map_clear(&s.unseen);
+	return s.sockets > 0;
 }

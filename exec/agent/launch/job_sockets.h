@@ -9,7 +9,13 @@
 
 bool job_has_connection(const struct agent *a, const struct agent_attempt *t, uint32_t local_port,
 			uint32_t remote_port);
-/* Whether T listens on PORT, and nobody else does on any address. */
-bool job_owns_port(const struct agent *a, const struct agent_attempt *t, uint32_t port);
+enum port_holder {
+	PORT_FREE,
+	PORT_OF_JOB, /* T listens on it, and nobody else does on any address */
+	PORT_OF_OTHERS
+};
+enum port_holder job_port_holder(const struct agent *a, const struct agent_attempt *t, uint32_t port);
+/* Whether any process has a connection that it has accepted on PORT. */
+bool port_has_connections(uint32_t port);
 
 #endif

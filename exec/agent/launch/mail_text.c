@@ -17,7 +17,8 @@ static const struct {
 	     [MAIL_PERCENT_90] = {"TIME_LIMIT_90", "Reached 90% of time limit", false},
 	     [MAIL_PERCENT_100] = {"TIME_LIMIT", "Reached time limit", false},
 	     [MAIL_INVALID_DEPEND] = {"INVALID_DEPEND", "Invalid dependency", true},
-	     [MAIL_IDLE_GPUS] = {NULL, "GPUs idle", true}};
+	     [MAIL_IDLE_GPUS] = {NULL, "GPUs idle", true},
+	     [MAIL_SERVICE_DOWN] = {NULL, "Service down", true}};
 
 bool mail_is_requested(const Mu__AttemptOrder *job, enum mail_kind kind)
 {
@@ -35,7 +36,7 @@ static void add_time(const struct mail *mail, struct program_env *env, struct mu
 	int64_t usec = begins ? mail->job->start_usec - mail->job->submit_usec : mail->run_usec;
 	char text[32];
 
-	if (mail->kind == MAIL_INVALID_DEPEND || (begins && mail->array))
+	if (mail->kind == MAIL_INVALID_DEPEND || mail->kind == MAIL_SERVICE_DOWN || (begins && mail->array))
 		return;
 	mu_span_print(usec > 0 ? usec / 1000000 : 0, 0, text);
 	program_env_text(env, begins ? "SLURM_JOB_QUEUED_TIME" : "SLURM_JOB_RUN_TIME", text);
@@ -134,6 +135,10 @@ char *mail_body(const struct mail *mail, struct mu_arena *arena)
 
 	if (mail->warning)
 		return mu_arena_printf(arena, "%s\n", mail->warning);
+	if (mail->kind == MAIL_SERVICE_DOWN)
+		return mu_arena_printf(
+		    arena, "The service has no ready replica. For the cause, see: muster why %u\n",
+		    mail->job->job);
 	if (mail->array || !is_about_end)
 		return NULL;
 	if (mail->requeued && mail->kind != MAIL_REQUEUE)

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <linux/posix_acl.h>
 #include <linux/posix_acl_xattr.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/param.h>
@@ -207,6 +208,30 @@ static bool parse_pause(char *text, uint32_t *ret_sec)
 	return true;
 }
 
+/* Servers print their figures in any notation, such as 3, 0.25 or 1e+03. */
+static bool parse_load(const char *text, struct progress_news *news)
+{
+	char *end = NULL;
+	double load = strtod(text, &end);
+
+	if (*end || !(load >= 0 && load <= MU_REPLICA_LOAD_MAX))
+		return false;
+	news->has_load = true;
+	news->load_milli = MAX(news->load_milli, (uint64_t)(load * 1000 + 0.5));
+	return true;
+}
+
+static bool parse_ready(const char *text, struct progress_news *news)
+{
+	int64_t port = 0;
+
+	if (mu_number_parse("port", text, MU_REPLICA_PORT_MIN, MU_REPLICA_PORT_MAX, &port, NULL))
+		return false;
+	news->ready_port = (uint32_t)port;
+	news->is_unready = false;
+	return true;
+}
+
 /* False if the line is neither a report nor blank. */
 static bool parse_line(const uint8_t *bytes, size_t len, struct progress_news *news)
 {
@@ -224,13 +249,15 @@ static bool parse_line(const uint8_t *bytes, size_t len, struct progress_news *n
 
 	if (argument && strtok_r(NULL, BLANKS, &rest))
 		return false;
-	if (argument && strcasecmp(verb, "ready") == 0) {
-		int64_t port = 0;
-
-		if (mu_number_parse("port", argument, MU_REPLICA_PORT_MIN, MU_REPLICA_PORT_MAX, &port, NULL))
-			return false;
-		news->ready_port = (uint32_t)port;
-	} else if (argument) {
+	if (argument && strcasecmp(verb, "ready") == 0)
+		return parse_ready(argument, news);
+	if (argument && strcasecmp(verb, "load") == 0)
+		return parse_load(argument, news);
+	if (!argument && strcasecmp(verb, "unready") == 0) {
+		news->is_unready = true;
+		return true;
+	}
+	if (argument) {
 		if (strcasecmp(verb, "pause") != 0 || !parse_pause(argument, &news->pause_sec))
 			return false;
 		news->has_pause = true;
@@ -292,7 +319,7 @@ static int erase_lines(int fd, const struct progress_lines *lines)
 
 static bool changes_record(const struct take_request *request, const struct progress_news *news)
 {
-	return news->has_pause || news->has_checkpoint || news->ready_port ||
+	return news->has_pause || news->has_checkpoint || news->ready_port || news->is_unready ||
 	       (news->has_report && !request->has_reported);
 }
 
@@ -369,7 +396,8 @@ int progress_file_take(const struct agent_attempt *t, const struct progress_line
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	struct take_request take = {*stored, takes_open_line, t->record->progress != NULL, t->order->uid};
+	bool has_reported = t->record->progress && !t->record->progress->has_only_served;
+	struct take_request take = {*stored, takes_open_line, has_reported, t->order->uid};
 	struct offload request = {.work = take_file,
 				  .name = path_on_host(t, &arena),
 				  .data = &take,

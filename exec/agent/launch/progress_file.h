@@ -4,6 +4,8 @@
  *   pause MINUTES[:SECONDS]    it may show no sign of work for so long
  *   checkpoint                 it has saved its work
  *   ready PORT                 as a replica of a service, it takes requests on that port of this node
+ *   unready                    it does not, until the next such line
+ *   load NUMBER                it has so much to do
  *
  * This is a regular file, so a write waits for no reader. It is in the job's /dev/shm, the one writable directory that
  * both enroot and Apptainer mount. Epilogs and systemd-logind delete a user's files there, so it belongs to root, and an
@@ -33,12 +35,15 @@ struct progress_lines {
 
 /* What the new lines say. */
 struct progress_news {
-	bool has_report; /* of any kind */
+	bool has_report; /* of any kind but the three of a replica */
 	bool has_checkpoint;
 	bool has_pause;
 	bool has_open_line;  /* it has no newline yet, and was left in the file */
 	uint32_t pause_sec;  /* of the last pause */
 	uint32_t ready_port; /* of the last such line; 0: none */
+	bool is_unready;     /* by a later line */
+	bool has_load;
+	uint64_t load_milli; /* the highest */
 	unsigned bad_lines;
 	char bad_line[PROGRESS_BAD_LINES_MAX][48]; /* the printable beginnings of the first ones */
 	struct progress_lines kept; /* left in the file until the caller has stored this news */

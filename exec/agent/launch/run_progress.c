@@ -4,14 +4,14 @@
 #include <sys/param.h>
 
 #include "exec/agent/launch/agent_launch.h"
-#include "exec/agent/launch/job_sockets.h"
 #include "exec/agent/launch/progress_file.h"
+#include "exec/agent/launch/replica_watch.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
 #include "proto/value/hang_limit.h"
 #include "proto/value/service.h"
 
-enum { USEC = 1000000, POLL_WAIT_MSEC = 2, END_WAIT_MSEC = 200, PORT_CHECK_EVERY_USEC = 2 * USEC };
+enum { USEC = 1000000, POLL_WAIT_MSEC = 2, END_WAIT_MSEC = 200 };
 /* The least times between two log entries from this node about one run. */
 enum { LOG_EVERY_USEC = 60 * USEC, OTHER_NODES_EVERY_USEC = 600 * USEC, PAUSE_EVERY_USEC = 10 * USEC };
 
@@ -28,12 +28,10 @@ struct run_progress {
 	struct progress_lines stored; /* in the record, but not yet erased from the file */
 	unsigned bad_lines;
 	int64_t report_boot_usec;
-	bool is_sending; /* what is called "sent" is on its way to the controllers */
-	uint32_t sent_checkpoint_sec, sent_ready_port; /* 0: none */
-	uint32_t refused_port;			       /* the job was told that it does not own it */
+	bool is_sending;	      /* what is called "sent" is on its way to the controllers */
+	uint32_t sent_checkpoint_sec; /* 0: none */
 	struct activity sent, logged;
-	int64_t checkpoint_again_boot_usec, activity_again_boot_usec, pause_again_boot_usec,
-	    port_again_boot_usec;
+	int64_t checkpoint_again_boot_usec, activity_again_boot_usec, pause_again_boot_usec;
 };
 
 static struct run_progress *progress_of(struct agent_attempt *t)
@@ -51,42 +49,61 @@ static void tell_bad_line(struct agent_attempt *t, const char *line)
 	const char *last =
 	    t->progress->bad_lines == PROGRESS_BAD_LINES_MAX ? " (further bad lines are not shown)" : "";
 
-	agent_tell_job(t, mu_arena_printf(&t->arena,
-					  MU_PROGRESS_VARIABLE
-					  ": ignored \"%s\"; a line is \"progress\", \"checkpoint\" or "
-					  "\"pause MINUTES[:SECONDS]\", with at most %d minutes, or "
-					  "\"ready PORT\", with a port of this node from %d to %d%s",
-					  line, PROGRESS_PAUSE_MAX_MINUTES, MU_REPLICA_PORT_MIN,
-					  MU_REPLICA_PORT_MAX, last));
+	agent_tell_job(
+	    t, mu_arena_printf(
+		   &t->arena,
+		   MU_PROGRESS_VARIABLE
+		   ": ignored \"%s\"; a line is \"progress\", \"checkpoint\" or "
+		   "\"pause MINUTES[:SECONDS]\", with at most %d minutes, or "
+		   "\"ready PORT\", with a port of this node from %d to %d, \"unready\" or \"load NUMBER\"%s",
+		   line, PROGRESS_PAUSE_MAX_MINUTES, MU_REPLICA_PORT_MIN, MU_REPLICA_PORT_MAX, last));
+}
+
+/* Returns whether the record has changed. */
+static bool apply_readiness(Mu__RunProgress *saved, const struct progress_news *news)
+{
+	bool has_new_port = news->ready_port && news->ready_port != saved->ready_port;
+	bool says_unready = news->is_unready || (saved->says_unready && !news->ready_port);
+	bool has_changed = has_new_port || says_unready != (bool)saved->says_unready;
+
+	if (has_new_port) {
+		saved->has_ready_port = true;
+		saved->ready_port = news->ready_port;
+	}
+	saved->has_says_unready = saved->says_unready = says_unready;
+	return has_changed;
 }
 
 static void apply_news(struct agent_attempt *t, const struct progress_news *news)
 {
 	static const Mu__RunProgress blank = MU__RUN_PROGRESS__INIT;
 	int64_t now = exe_boot_usec();
-	bool is_first = !t->record->progress;
 
 	for (unsigned i = 0; i < news->bad_lines; i++)
 		tell_bad_line(t, news->bad_line[i]);
-	if (!news->has_report)
+	if (news->has_load)
+		replica_watch_set_load(t, news->load_milli);
+	if (!news->has_report && !news->ready_port && !news->is_unready)
 		return;
-	t->progress->report_boot_usec = now;
-	if (is_first)
+	if (!t->record->progress) {
 		t->record->progress = mu_arena_dup(&t->arena, &blank, sizeof blank);
+		t->record->progress->has_has_only_served = t->record->progress->has_only_served = true;
+	}
+	Mu__RunProgress *saved = t->record->progress;
+	bool is_first = news->has_report && saved->has_only_served;
+
+	if (news->has_report) {
+		t->progress->report_boot_usec = now;
+		saved->has_has_only_served = saved->has_only_served = false;
+	}
 	if (news->has_pause)
-		t->record->progress->pause_end_boot_usec = now + (int64_t)news->pause_sec * USEC;
+		saved->pause_end_boot_usec = now + (int64_t)news->pause_sec * USEC;
 	if (news->has_checkpoint) {
 		int64_t ran_usec = now - t->record->begin_mono_usec - t->order->suspended_usec;
 
-		t->record->progress->checkpoint_sec = (uint32_t)MAX(ran_usec / USEC, 1);
+		saved->checkpoint_sec = (uint32_t)MAX(ran_usec / USEC, 1);
 	}
-	bool has_new_port = news->ready_port && news->ready_port != t->record->progress->ready_port;
-
-	if (has_new_port) {
-		t->record->progress->has_ready_port = true;
-		t->record->progress->ready_port = news->ready_port;
-	}
-	if (is_first || news->has_pause || news->has_checkpoint || has_new_port)
+	if (apply_readiness(saved, news) || is_first || news->has_pause || news->has_checkpoint)
 		agent_attempt_save(t, false);
 }
 
@@ -176,34 +193,6 @@ static bool is_checkpoint_due(const struct agent_attempt *t, int64_t now)
 	       now >= t->progress->checkpoint_again_boot_usec;
 }
 
-static bool is_port_due(const struct agent_attempt *t, int64_t now)
-{
-	const Mu__RunProgress *saved = t->record->progress;
-
-	return t->order->is_replica && saved->ready_port != saved->logged_ready_port &&
-	       now >= t->progress->port_again_boot_usec;
-}
-
-/* Clients would send their requests and keys to whoever has the port. The server may not listen yet, so this is repeated. */
-static bool check_port(const struct agent *a, struct agent_attempt *t, int64_t now)
-{
-	uint32_t port = t->record->progress->ready_port;
-
-	if (job_owns_port(a, t, port))
-		return true;
-	t->progress->port_again_boot_usec = now + PORT_CHECK_EVERY_USEC;
-	if (t->steps_live && t->progress->refused_port != port) {
-		t->progress->refused_port = port;
-		agent_tell_job(
-		    t, mu_arena_printf(&t->arena,
-				       MU_PROGRESS_VARIABLE
-				       ": \"ready %u\" waits until this job, and nothing else, listens "
-				       "on that port; start the server, or choose a free port",
-				       port));
-	}
-	return false;
-}
-
 /* Whether one of them is in a pause, and the other is not. */
 static bool differ_in_pause(struct activity a, struct activity b, int64_t now)
 {
@@ -230,7 +219,7 @@ static void put_activity(struct activity latest, int64_t now, Mu__StepsReported 
 }
 
 /* NULL if nothing is due. */
-static Mu__StepsReported *make_report(const struct agent *a, struct agent_attempt *t, struct mu_arena *arena)
+static Mu__StepsReported *make_report(struct agent_attempt *t, struct mu_arena *arena)
 {
 	struct run_progress *p = progress_of(t);
 	struct activity latest = {p->report_boot_usec, t->record->progress->pause_end_boot_usec};
@@ -238,8 +227,7 @@ static Mu__StepsReported *make_report(const struct agent *a, struct agent_attemp
 	int64_t now = exe_boot_usec();
 
 	r.has_checkpoint_sec = is_checkpoint_due(t, now);
-	r.has_ready_port = is_port_due(t, now) && check_port(a, t, now);
-	if (!r.has_checkpoint_sec && !r.has_ready_port && !is_activity_due(p, latest, now))
+	if (!r.has_checkpoint_sec && !is_activity_due(p, latest, now))
 		return NULL;
 	r.has_job = r.has_attempt = true;
 	r.job = t->order->job;
@@ -248,7 +236,6 @@ static Mu__StepsReported *make_report(const struct agent *a, struct agent_attemp
 	put_activity(latest, now, &r);
 	p->is_sending = true;
 	p->sent_checkpoint_sec = r.checkpoint_sec;
-	p->sent_ready_port = r.ready_port = r.has_ready_port ? t->record->progress->ready_port : 0;
 	p->sent = latest;
 	return mu_arena_dup(arena, &r, sizeof r);
 }
@@ -259,7 +246,7 @@ void run_progress_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena
 	     t && report->n_ended + report->n_steps < AGENT_REPORT_BATCH; t = t->next) {
 		if (!t->record->progress || !run_is_running(t->record) || t->discarded)
 			continue;
-		Mu__StepsReported *r = make_report(a, t, arena);
+		Mu__StepsReported *r = make_report(t, arena);
 
 		if (r)
 			report->steps[report->n_steps++] = r;
@@ -280,11 +267,6 @@ void run_progress_reported(struct agent_attempt *t, bool done)
 	if (p->sent_checkpoint_sec) {
 		t->record->progress->logged_checkpoint_sec = p->sent_checkpoint_sec;
 		p->checkpoint_again_boot_usec = now + LOG_EVERY_USEC;
-	}
-	if (p->sent_ready_port) {
-		t->record->progress->has_logged_ready_port = true;
-		t->record->progress->logged_ready_port = p->sent_ready_port;
-		p->port_again_boot_usec = now + PAUSE_EVERY_USEC;
 	}
 	if (differ_in_pause(p->sent, p->logged, now))
 		p->pause_again_boot_usec = now + PAUSE_EVERY_USEC;

@@ -143,6 +143,7 @@ struct agent_attempt {
 	size_t parts_unreported, parts_sent; /* counted from the end of record->part; see launch/part_report.h */
 	struct phase_report *phase_report; /* launch/phase_report.c */
 	struct run_progress *progress; /* see run_progress.h; in ARENA, or NULL */
+	struct replica_watch *replica; /* see replica_watch.h; likewise */
 	struct idle_watch *idle_watch; /* see idle_watch.h; likewise */
 	bool hang_watched;	     /* by this agent process */
 	const char *failed_task;     /* names the first one, for the mail; in ARENA, or NULL */

@@ -11,6 +11,7 @@
 #include "proto/value/handover.h"
 #include "proto/value/power.h"
 #include "proto/value/quota_use.h"
+#include "proto/value/service.h"
 #include "proto/value/states.h"
 
 enum family {
@@ -19,6 +20,7 @@ enum family {
 	PARTITION_WAIT,
 	PARTITION_CPUS,
 	PARTITION_GPUS,
+	PARTITION_SERVICES,
 	ACCOUNT_JOBS,
 	ACCOUNT_CPUS,
 	ACCOUNT_GPUS,
@@ -41,6 +43,10 @@ enum family {
 	GPU_UTILIZATION,
 	GPU_MEMORY,
 	GPU_JOB,
+	SERVICE_WANTED,
+	SERVICE_READY,
+	SERVICE_DOWN,
+	SERVICE_RELEASE_FAILED,
 	FAMILIES
 };
 
@@ -61,6 +67,8 @@ static const struct {
 			"CPUs of the partition's nodes."},
     [PARTITION_GPUS] = {"muster_partition_gpus", "partition", "state", CTL_BY_PARTITION, false,
 			"GPUs of the partition's nodes."},
+    [PARTITION_SERVICES] = {"muster_partition_services", "partition", "condition", CTL_BY_PARTITION, false,
+			    "Services by their condition."},
     [ACCOUNT_JOBS] = {"muster_account_jobs", "account", "state", CTL_BY_ACCOUNT, false,
 		      "Jobs and array tasks that have not ended."},
     [ACCOUNT_CPUS] = {"muster_account_cpus", "account", NULL, CTL_BY_ACCOUNT, false,
@@ -100,6 +108,14 @@ static const struct {
 		    "Memory in use on an allocated GPU."},
     [GPU_JOB] = {"muster_gpu_job", "node", "gpu", CTL_BY_JOB, false,
 		 "1 for each running job that has the GPU.", "job_id", "user"},
+    [SERVICE_WANTED] = {"muster_service_replicas_wanted", "job_id", NULL, CTL_BY_JOB, false,
+			"Ready replicas that the service wants now."},
+    [SERVICE_READY] = {"muster_service_replicas_ready", "job_id", NULL, CTL_BY_JOB, false,
+		       "Replicas in the service's list of addresses."},
+    [SERVICE_DOWN] = {"muster_service_down", "job_id", "user", CTL_BY_JOB, false,
+		      "1 while the service is down, otherwise 0.", "name"},
+    [SERVICE_RELEASE_FAILED] = {"muster_service_release_failed", "job_id", NULL, CTL_BY_JOB, false,
+				"1 if the service's last release has failed, otherwise 0."},
 };
 
 /* Each has five series. */
@@ -166,7 +182,7 @@ static void add_pending(struct workload *w, const Mu__JobRow *j, const char *par
 
 	*value(w, PARTITION_JOBS, partition, "pending") += tasks;
 	*value(w, PARTITION_PENDING, partition, mu_job_reason_word(j->reason)) += tasks;
-	if (j->priority && !j->service && j->eligible_usec && w->now_usec - j->eligible_usec > *longest)
+	if (j->priority && j->eligible_usec && w->now_usec - j->eligible_usec > *longest)
 		*longest = w->now_usec - j->eligible_usec;
 }
 
@@ -191,6 +207,27 @@ static void add_job_gpus(struct workload *w, const Mu__JobRow *j, const Mu__Allo
 	}
 }
 
+static int64_t *service_value(struct workload *w, enum family family, uint32_t id)
+{
+	return value(w, family, mu_arena_printf(&w->arena, "%u", id), "");
+}
+
+static void add_service(struct workload *w, const Mu__JobRow *j)
+{
+	const Mu__ServiceState *state = j->service;
+	struct mu_service_terms terms = mu_service_terms(j->spec);
+	const char *labels[LABELS] = {mu_arena_printf(&w->arena, "%u", j->id), j->user ? j->user : "",
+				      j->spec->name ? j->spec->name : "", ""};
+
+	++*value(w, PARTITION_SERVICES, j->partition ? j->partition : "",
+		 mu_service_condition_word(state->condition));
+	*service_value(w, SERVICE_WANTED, j->id) = mu_service_wanted(&terms, state);
+	(void)service_value(w, SERVICE_READY, j->id);
+	*series_value(w, SERVICE_DOWN, labels) = state->condition == MU_CONDITION(DOWN);
+	*service_value(w, SERVICE_RELEASE_FAILED, j->id) =
+	    state->release && state->release->phase == MU_RELEASE_PHASE(FAILED);
+}
+
 static void add_job(void *arg, const ProtobufCMessage *row)
 {
 	struct workload *w = arg;
@@ -199,6 +236,12 @@ static void add_job(void *arg, const ProtobufCMessage *row)
 	const char *partition = j->partition ? j->partition : "";
 	int64_t tasks = ctl_job_row_tasks(j);
 
+	if (j->service && j->spec) {
+		add_service(w, j);
+		return;
+	}
+	if (mu_replica_is_ready(j))
+		++*service_value(w, SERVICE_READY, j->replica->service);
 	*value(w, ACCOUNT_JOBS, account, state_label(j->state)) += tasks;
 	if (j->state != JOB_PENDING)
 		*value(w, PARTITION_JOBS, partition, state_label(j->state)) += tasks;

@@ -20,6 +20,7 @@
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/watch/node_stalls.h"
 #include "log/ctld/watch/progress.h"
+#include "log/ctld/watch/replica_nodes.h"
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "proto/base/alloc.h"
@@ -53,6 +54,7 @@ static void heard(struct ctl *c, const char *node, const Mu__NodeBeat *beat)
 {
 	struct ctl_heard *h = mu_map_get_str(&c->heard, node);
 
+	ctl_replica_nodes_heard(node);
 	if (!h) {
 		h = mu_calloc(1, sizeof *h);
 		mu_map_put_str(&c->heard, node, h);
@@ -421,7 +423,7 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 	int64_t wait = ask->wait_msec > CTL_POLL_MSEC_MAX ? CTL_POLL_MSEC_MAX : ask->wait_msec;
 	if (wait > ctl_heartbeat_msec(c))
 		wait = ctl_heartbeat_msec(c);
-	p->deadline_msec = ctl_mono_msec() + wait;
+	p->deadline_msec = ctl_mono_msec() + ctl_replica_nodes_poll_msec(c, p->node, wait);
 	atomic_fetch_add(&c->requests, 1); /* the poll's own */
 	ctl_req_free(c, req);
 	refresh_witnesses(c);

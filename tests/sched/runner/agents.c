@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "proto/value/hostlist.h"
+#include "proto/value/service.h"
 #include "proto/value/states.h"
 #include "tests/sched/runner/faults.h"
 #include "tests/sched/runner/labels.h"
@@ -181,10 +182,11 @@ static bool register_node(struct story *s, const struct agent *agent)
 	return story_ask(s, event);
 }
 
-/* The option --server=READY[/FAIL] is stored in the spec, so that it follows a service to its replicas. */
+/* The option --server=READY[/FAIL[/ANSWER]] is stored in the spec, so that it follows a service to its replicas. */
 struct server {
 	int ready_sec; /* negative: never */
 	int fail_sec;
+	int answer_sec; /* how long its last connection stays open */
 };
 
 static struct server server_of(const struct story *s, const Mu__AttemptOrder *order)
@@ -193,28 +195,43 @@ static struct server server_of(const struct story *s, const Mu__AttemptOrder *or
 	struct server server = {.fail_sec = INT32_MAX};
 
 	if (text)
-		(void)sscanf(text, "%d/%d", &server.ready_sec, &server.fail_sec);
+		(void)sscanf(text, "%d/%d/%d", &server.ready_sec, &server.fail_sec, &server.answer_sec);
 	return server;
 }
 
-/* When this node has to report that the replica is ready. */
-static int64_t ready_time(const struct story *s, const Mu__AttemptOrder *order)
+static bool awaits_drain(const struct story *s, const Mu__AttemptOrder *order)
 {
-	if (!order->is_replica || !order->batch_host || order->suspended ||
-	    order->phase != MU__PHASE__PHASE_RUN || sch_job(s->h.st, order->job)->replica->ready_usec ||
-	    server_of(s, order).ready_sec < 0)
-		return NEVER;
-	return order->start_usec + order->suspended_usec + server_of(s, order).ready_sec * SECOND;
+	return order->is_withdrawn && !sch_job(s->h.st, order->job)->replica->is_drained &&
+	       sch_level(s->h.st) >= SCH_LEVEL_SERVICE_OBJECTS;
 }
 
-static Mu__Event *ready_report(struct story *s, const struct agent *agent, const Mu__AttemptOrder *order)
+/* When this node has to report that the replica is ready, or that it has no connections left. */
+static int64_t replica_report_time(const struct story *s, const Mu__AttemptOrder *order)
+{
+	if (!order->is_replica || !order->batch_host || order->suspended ||
+	    order->phase != MU__PHASE__PHASE_RUN)
+		return NEVER;
+	const Mu__Replica *replica = sch_job(s->h.st, order->job)->replica;
+	struct server server = server_of(s, order);
+
+	if (awaits_drain(s, order))
+		return replica->withdrawn_usec + server.answer_sec * SECOND;
+	if ((replica->ready_usec && replica->lapse != MU_LAPSE(SILENT)) || server.ready_sec < 0)
+		return NEVER;
+	return order->start_usec + order->suspended_usec + server.ready_sec * SECOND;
+}
+
+static Mu__Event *replica_report(struct story *s, const struct agent *agent, const Mu__AttemptOrder *order)
 {
 	Mu__Event *event = agent_event(s, agent, MU__EVENT__KIND_STEPS_REPORTED);
 
 	event->steps_reported = NEW(s, Mu__StepsReported, mu__steps_reported__init);
 	SET(event->steps_reported, job, order->job);
 	SET(event->steps_reported, attempt, order->attempt);
-	SET(event->steps_reported, ready_port, 20000 + order->job % 10000);
+	if (awaits_drain(s, order))
+		SET(event->steps_reported, is_drained, true);
+	else
+		SET(event->steps_reported, ready_port, 20000 + order->job % 10000);
 	return event;
 }
 
@@ -338,9 +355,9 @@ static bool follow_orders(struct story *s, struct agent *agent)
 			mu_buf_add(&held, &run, sizeof run);
 			if (faults_want_start_report(s, order))
 				reports[count++] = start_report(s, agent, order);
-			else if (ready_time(s, order) <= s->h.now_usec)
-				reports[count++] = ready_report(s, agent, order);
-			agent->next_end_usec = MIN(agent->next_end_usec, ready_time(s, order));
+			else if (replica_report_time(s, order) <= s->h.now_usec)
+				reports[count++] = replica_report(s, agent, order);
+			agent->next_end_usec = MIN(agent->next_end_usec, replica_report_time(s, order));
 		}
 	}
 	for (size_t i = 0; i < orders->n_errand; i++)

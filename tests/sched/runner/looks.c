@@ -84,6 +84,20 @@ static const char *count_replicas(struct story *s, const Mu__JobRow *service)
 	return mu_arena_printf(&s->arena, "%u/%u", ready, others);
 }
 
+static uint32_t revision_of(const Mu__JobRow *j)
+{
+	if (j->service)
+		return j->service->version;
+	return j->replica ? j->replica->version : 0;
+}
+
+static const char *release_of(const Mu__JobRow *j)
+{
+	if (!j->service || !j->service->release)
+		return "none";
+	return protobuf_c_enum_descriptor_get_value(&mu__release__phase__descriptor, j->service->release->phase)->name;
+}
+
 static const char *job_value(struct story *s, const Mu__JobRow *j, const char *key)
 {
 	const char *node = strchr(key, '@');
@@ -145,6 +159,10 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		 {"ready", mu_replica_is_ready(j) ? "yes" : "no"},
 		 {"withdrawn", relative(s, j->replica ? j->replica->withdrawn_usec : 0)},
 		 {"in_place", j->replica && j->replica->in_place ? "yes" : "no"},
+		 {"condition", j->service ? mu_service_condition_word(j->service->condition) : "none"},
+		 {"revision", mu_arena_printf(&s->arena, "%u", revision_of(j))},
+		 {"release", release_of(j)},
+		 {"places", mu_arena_printf(&s->arena, "%zu", j->service ? j->service->n_place : 0)},
 		 {"retries_used", mu_arena_printf(&s->arena, "%u", j->retries_used)},
 		 {"progress", relative(s, j->n_alloc ? j->alloc[j->n_alloc - 1]->progress_usec : 0)},
 		 {"pause", relative(s, j->n_alloc ? j->alloc[j->n_alloc - 1]->pause_end_usec : 0)},

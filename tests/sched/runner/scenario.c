@@ -50,6 +50,7 @@
 #include "tests/sched/runner/failure_words.h"
 #include "tests/sched/runner/labels.h"
 #include "tests/sched/runner/recurring_words.h"
+#include "tests/sched/runner/replica_words.h"
 #include "tests/sched/runner/story.h"
 #include "tests/site/checks/check.h"
 
@@ -951,6 +952,7 @@ static const struct {
     {"checkpoint", act_checkpoint, false},
     {"progress", act_progress, false},
     {"idle", act_idle, false},
+    {"replica", act_replica, false},
     {"update", act_update, false},
     {"part", act_part, false},
     {"again", act_again, false},

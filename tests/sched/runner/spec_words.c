@@ -83,7 +83,22 @@ static bool set_signal(struct story *s, Mu__JobSpec *j, const char *v)
 }
 SWITCH(set_no_requeue, requeue, 0)
 NUMBER(set_retries, retries)
-NUMBER(set_replicas, replicas)
+static bool set_replicas(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	char *end = NULL;
+
+	j->has_replicas = true;
+	j->replicas = (uint32_t)strtoul(v, &end, 10);
+	if (*end == '-')
+		SET(j, replicas_max, strtoul(end + 1, NULL, 10));
+	return true;
+}
+NUMBER(set_target_load, target_load)
+NUMBER(set_scale_down, scale_down_sec)
+NUMBER(set_ready_timeout, ready_timeout_sec)
+NUMBER(set_trial_time, trial_sec)
+NUMBER(set_drain_time, drain_sec)
+SWITCH(set_allow_gap, allows_gap, 1)
 TEXT(set_replaces, replaces)
 TEXT(set_server, submit_line) /* see agents.c */
 SWITCH(set_time_left, time_left, 1)
@@ -293,6 +308,12 @@ static const struct word_of words[] = {
     {"--requeue", NULL, set_requeue, false},
     {"--replicas", NULL, set_replicas, true},
     {"--replace", NULL, set_replaces, true},
+    {"--target-load", NULL, set_target_load, true},
+    {"--scale-down-delay", NULL, set_scale_down, true},
+    {"--ready-timeout", NULL, set_ready_timeout, true},
+    {"--trial-time", NULL, set_trial_time, true},
+    {"--drain-time", NULL, set_drain_time, true},
+    {"--allow-gap", NULL, set_allow_gap, false},
     {"--server", NULL, set_server, true},
     {"--retries", NULL, set_retries, true},
     {"--signal", NULL, set_signal, true},

@@ -21,6 +21,8 @@ const TITLES = new Map(Object.entries({
   tokens_revoked: "Tokens revoked",
   user_observed: "A user's access was checked",
   result_reported: "srun or salloc reported a result",
+  service_request: "Service woken or rolled back",
+  replicas_silent: "Replicas on silent nodes withdrawn",
 }));
 
 /** @param {string} kind empty if the log entry is purged */

@@ -46,14 +46,18 @@ function arrayProgress(job, group) {
     failedTasks(job, group));
 }
 
-/** @param {number} ready @param {number} wanted */
-const readiness = (ready, wanted) => h("span", { class: `badge ${ready < wanted ? "warn" : "good"}` }, `${count(ready)} of ${count(wanted)} ready`);
+/** @param {Job} service @param {number} ready @param {number} wanted */
+function readiness({ condition }, ready, wanted) {
+  if (condition === "Down") return h("span", { class: "badge bad" }, "Down");
+  if (condition === "Idle") return h("span", { class: "badge" }, "Idle");
+  return h("span", { class: `badge ${ready < wanted ? "warn" : "good"}` }, `${count(ready)} of ${count(wanted)} ready`);
+}
 
 /** @param {Job} job */
 export function stateCell(job) {
   const { group } = job;
   if (group && !job.service) return arrayProgress(job, group);
-  if (group && isService(job) && !job.end_usec) return [readiness(group.ready, group.replicas), h("span", { class: "muted" }, " service")];
+  if (group && isService(job) && !job.end_usec) return [readiness(job, group.ready, group.replicas), h("span", { class: "muted" }, " service")];
   return h("span", { class: "job-state" }, badge(job.state), job.ready && h("span", { class: "muted" }, " ready"),
     job.borrowing && borrowingNote(), idleNote(job.idle_gpus), job.restarts > 0 && h("span", { class: "muted" }, ` ${plural(job.restarts, "restart")}`));
 }

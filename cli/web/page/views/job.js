@@ -14,7 +14,7 @@ import { entryLink, jobLink, nodesLink } from "../ui/links.js";
 import { badge, card, command, facts, heading, IDLE_GPU_MARKS } from "../ui/parts.js";
 import { Suspects, jobSuspicions } from "../ui/suspects.js";
 import { TraceCard } from "../ui/trace.js";
-import { replicasCard } from "./job_replicas.js";
+import { endedReplicasCard, loadEndedReplicas, replicasCard } from "./job_replicas.js";
 import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
 import { obstaclesCard, phasesNotice, stoppedNotice, waitCard } from "./job_wait.js";
 
@@ -198,6 +198,7 @@ export function jobView(id) {
       if (hasFailed) suspects.refresh(moment);
       /** @type {Job[] | null} */
       const replicas = isService(job) && !job.end_usec ? (await get("queue", { at, search: job.job_id, sort: "id", limit: 1000 })).jobs : null;
+      const ended = isService(job) ? await loadEndedReplicas(job, moment) : [];
       const key = `${job.job_id} ${job.submit_usec}`;
       if (details.has_script && mayReadScript(job) && !scripts.has(key)) {
         scripts.set(key, await get(`script/${job.job_id}`, { at }).catch((error) => (error.isTransient ? Promise.reject(error) : error)));
@@ -212,6 +213,7 @@ export function jobView(id) {
           notices(reply),
           hasFailed && details.run && jobSuspicions(suspects.list, job, details.run),
           replicas && replicasCard(job, replicas, why),
+          endedReplicasCard(ended),
           !reply.imported && !replicas && explanation.placeholder(job),
           why && [stoppedNotice(why), phasesNotice(why), job.waiting && !replicas && obstaclesCard(why), runsCard(why, details.run)],
           summaryCard(reply, why),
