@@ -3,8 +3,12 @@
 
 Usage: service-proxy.py SERVICE [ADDRESS:PORT]    The default is 127.0.0.1:8000.
 
-SERVICE is a job ID, or the name of one of your services. The proxy needs no privileges. It drops the addresses when the service ends,
-and after 30 seconds without a current list, because another job may have got such a port."""
+SERVICE is a job ID, or the name of one of your services. The proxy needs no privileges. While the service starts, requests wait, and they
+wake one that has scaled to zero. The proxy drops the addresses when the service ends, and after 30 seconds without a current list, because
+another job may have got such a port."""
+import contextlib
+import csv
+import dataclasses
 import json
 import os
 import pathlib
@@ -19,33 +23,67 @@ import time
 SLOTS = 512  # A service has at most 256 replicas, and each can have a successor.
 LAPSE_SEC = 30
 ASK_SEC = 10
+HOLD_SEC = 1800
 CONFIGURATION = """\
 global
-    stats socket {control} mode 600 level admin
+    stats socket {directory}/control mode 600 level admin
     maxconn 200
+    lua-load {directory}/hold.lua
+    set-var proc.holds int(1)
 defaults
     mode http
     timeout connect 2s
     timeout client 1h
     timeout server 1h
     option http-server-close
-    option http-buffer-request
-    # A request that a replica has not begun to answer goes to another one.
+    # Only a request that no replica has received goes to another one.
     retries 3
-    retry-on conn-failure empty-response
+    retry-on conn-failure
     option redispatch 1
-listen service
+frontend clients
     bind {listen}
+    default_backend service
+backend service
+    http-request lua.hold if {{ nbsrv eq 0 }}
     balance leastconn
-    # A replica on a dead node stays in the list for a while, and would use up the retries.
+    # A dead replica stays in the list for some seconds, and would use up the retries.
     default-server check observe layer4 error-limit 1 on-error mark-down
     server-template replica 1-{slots} 127.0.0.1:1 disabled
 """
+HOLD = """\
+core.register_action("hold", {"http-req"}, function(txn)
+    local deadline = core.now().sec + %d
+    while txn.f:nbsrv("service") == 0 and txn:get_var("proc.holds") == 1 and core.now().sec < deadline do
+        core.msleep(100)
+    end
+end)
+"""
+
+Address = tuple[str, int]
 
 
-def ready_addresses(service: str) -> set[tuple[str, int]] | None:
-    """Empty if there is no such service. None if that cannot be found out now."""
-    key, owner = ("job_id", []) if service.isdigit() else ("name", [f"--user={os.getuid()}"])
+@dataclasses.dataclass
+class Service:
+    """The default stands for one that has ended."""
+    job_id: int = 0
+    addresses: set[Address] = dataclasses.field(default_factory=set)
+    is_expected: bool = False  # Requests should wait for a replica.
+    is_asleep: bool = False
+
+
+def resolve(addresses: list[str]) -> set[Address]:
+    resolved = set()
+    for host, _, port in (address.rpartition(":") for address in addresses):
+        try:
+            resolved.add((str(socket.getaddrinfo(host.strip("[]"), None)[0][4][0]), int(port)))
+        except socket.gaierror as error:
+            print(f"service-proxy: cannot resolve {host}: {error}", file=sys.stderr)
+    return resolved
+
+
+def find_service(word: str) -> Service | None:
+    """None if that cannot be found out now."""
+    key, owner = ("job_id", []) if word.isdigit() else ("name", [f"--user={os.getuid()}"])
     try:
         listed = subprocess.run(["muster", "services", "--json", *owner], stdout=subprocess.PIPE, check=True, timeout=ASK_SEC)
     except subprocess.SubprocessError:
@@ -53,47 +91,55 @@ def ready_addresses(service: str) -> set[tuple[str, int]] | None:
     reply = json.loads(listed.stdout)
     if reply["stale"]:
         return None
-    pairs = [address.rpartition(":") for found in reply["services"] if str(found[key]) == service for address in found["addresses"]]
-    try:
-        return {(str(socket.getaddrinfo(host.strip("[]"), None)[0][4][0]), int(port)) for host, _, port in pairs}
-    except socket.gaierror as error:
-        print(f"service-proxy: cannot resolve a node's address: {error}", file=sys.stderr)
-        return None
+    for found in reply["services"]:
+        if str(found[key]) == word:
+            is_expected = found["condition"] != "Down" and found["maximum"] > 0
+            return Service(found["job_id"], resolve(found["addresses"]), is_expected, is_expected and found["condition"] == "Idle")
+    return Service()
 
 
-def send(control: pathlib.Path, command: str) -> None:
+def send(control: pathlib.Path, command: str) -> str:
     with socket.socket(socket.AF_UNIX) as connection:
         connection.connect(str(control))
         connection.sendall(command.encode() + b"\n")
-        connection.makefile().read()
+        return connection.makefile().read()
 
 
-def update(control: pathlib.Path, slots: dict[tuple[str, int], int], ready: set[tuple[str, int]]) -> None:
+def has_requests(control: pathlib.Path) -> bool:
+    (backend,) = csv.DictReader(send(control, "show stat service 2 -1").strip().splitlines())
+    return int(backend["scur"]) > 0
+
+
+def update(control: pathlib.Path, slots: dict[Address, int], service: Service) -> None:
     """A server in maintenance gets no new requests, and finishes those that it has."""
-    for address in ready - slots.keys():
+    for address in service.addresses - slots.keys():
         slot = slots[address] = min(set(range(1, SLOTS + 1)) - set(slots.values()))
         server = f"set server service/replica{slot}"
         send(control, f"{server} addr {address[0]} port {address[1]}; {server} state ready")
-    for address in slots.keys() - ready:
+    for address in slots.keys() - service.addresses:
         send(control, f"set server service/replica{slots.pop(address)} state maint")
+    send(control, f"experimental-mode on; set var proc.holds int({int(service.is_expected)})")
+    if service.is_asleep and has_requests(control):
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            subprocess.run(["muster", "services", str(service.job_id), "--wake"], check=False, timeout=ASK_SEC)
 
 
-def serve(haproxy: str, service: str, listen: str, directory: pathlib.Path) -> int:
+def serve(haproxy: str, word: str, listen: str, directory: pathlib.Path) -> int:
     control, configuration = directory / "control", directory / "haproxy.cfg"
-    configuration.write_text(CONFIGURATION.format(control=control, listen=listen, slots=SLOTS))
-    slots: dict[tuple[str, int], int] = {}
-    ready: set[tuple[str, int]] = set()
-    lapse_time = 0.0
+    configuration.write_text(CONFIGURATION.format(directory=directory, listen=listen, slots=SLOTS))
+    (directory / "hold.lua").write_text(HOLD % HOLD_SEC)
+    slots: dict[Address, int] = {}
+    service, lapse_time = Service(), 0.0
     with subprocess.Popen([haproxy, "-db", "-f", str(configuration)]) as proxy:
         try:
             while proxy.poll() is None:
-                answer = ready_addresses(service)
+                answer = find_service(word)
                 if answer is not None:
-                    ready, lapse_time = answer, time.monotonic() + LAPSE_SEC
+                    service, lapse_time = answer, time.monotonic() + LAPSE_SEC
                 elif time.monotonic() > lapse_time:
-                    ready = set()
+                    service = Service()
                 if control.exists():
-                    update(control, slots, ready)
+                    update(control, slots, service)
                 time.sleep(1)
         finally:
             proxy.terminate()
