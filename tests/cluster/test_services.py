@@ -13,6 +13,7 @@ import urllib.request
 import rest
 from harness import TOP, USER, Clients, check, equal, local, test, wait_until
 from rest import MUSTER
+from test_monitoring import expect
 from test_tunnel import Background
 from test_web import TOKENS
 
@@ -274,7 +275,8 @@ def test_service_loses_a_node(t):
 @test(sizes="ci full", prolog=False)
 def test_service_down_is_noticed(t):
     """The only replica hangs, and its successors fail."""
-    c = service_cluster(t, controllers=1, nodes=1, web=True, settings={**TOKENS, "MailProg": t.dir + "/c/home/mailer"})
+    settings = {**TOKENS, "MailProg": t.dir + "/c/home/mailer", "MusterMetrics": t.dir + "/metrics"}
+    c = service_cluster(t, controllers=1, nodes=1, web=True, settings=settings)
     c.script(f'#!/bin/sh\necho "$2" >>{c.home}/mails\n', "mailer")
     script = "mkdir first || exit 7; exec /usr/bin/python3 streaming_server.py v1 0 0"
     job = c.sbatch("-Jllm", "--replicas=1", "--mem=100", "--health-path=/", "--mail-type=BEGIN", "--wrap", script, user=USER)
@@ -284,6 +286,9 @@ def test_service_down_is_noticed(t):
     kill_server(replica, signal.SIGSTOP)
     wait_until("the condition", 60, lambda: service(c)["condition"] == "Down", 0.5)
     c.wait_text("mails", "Service down")
+    expect(settings["MusterMetrics"], {f'muster_service_down{{job_id="{job}",user="{USER}",name="llm"}}': 1,
+                                       f'muster_service_replicas_ready{{job_id="{job}"}}': 0,
+                                       'muster_partition_services{partition="debug",condition="Down"}': 1})
     wait_until("the failed successor", 60, lambda: "File exists" in c.run("muster", "logs", job, user=USER).out, 0.5)
     for command, words in [("services", "Down"), (f"why {job}", "down"), ("doctor", "llm"), ("events", "Condition=Down")]:
         out = c.run("muster", *command.split()).out
