@@ -8,6 +8,9 @@
 #include "proto/base/map_walk.h"
 #include "sched/record/state.h"
 
+/* In place of a count of vain visits. The class is not judged before the next vain visit, which brings the count to 0. */
+#define SCH_JUST_SERVED UINT32_MAX
+
 /* The place of one class in a walk. */
 struct sch_class_turn {
 	struct sch_job_class *class;

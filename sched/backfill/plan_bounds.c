@@ -6,6 +6,7 @@
 #include "proto/config/keys.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/responsive_plans.h"
+#include "sched/backfill/rights.h"
 #include "sched/policy/limit.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/plan.h"
@@ -368,7 +369,7 @@ static bool may_push_out(const struct sch_cycle *c, const struct sch_queue *q, c
 {
 	struct sch_rank rank = sch__rank(c->st, job, q->part);
 
-	return job->reason == REASON_None || sch__outranks(&rank, &q->pool->last);
+	return sch__is_new_in_queue(job) || sch__outranks(&rank, &q->pool->last);
 }
 
 static bool bounds_allow_another(const struct sch_cycle *c, const struct sch_queue *q,

@@ -37,6 +37,30 @@ static void candidate_init(struct sch_cycle *c, const struct sch_job *job, enum 
 	ret->part_count = sch__partitions_by_tier(c->st, job, ret->part);
 }
 
+static bool foresee_with(struct candidate *candidate, struct sch_queue *q, const struct sch_rights *rights)
+{
+	enum sch_prospect prospect = sch__foresee_service(candidate->c, q, rights, candidate->job);
+
+	if (prospect == SCH_MAY_START || prospect > candidate->prospect)
+		candidate->prospect = prospect;
+	return prospect == SCH_MAY_START;
+}
+
+/* A job that is too large for the quota that covers a witness may stand under a higher account, with more homes. */
+static bool foresee_further_up(struct candidate *candidate, struct sch_queue *q,
+			       const struct sch_quota_option *option, struct sch_job_standing standing)
+{
+	if (standing.kind != SCH_WITHIN_PARENT_QUOTA)
+		return false;
+	while ((standing.holder = standing.holder->parent)->guarantees) {
+		struct sch_rights rights = sch__quota_rights(standing, option);
+
+		if ((standing.holder->names & option->load.uses) && foresee_with(candidate, q, &rights))
+			return true;
+	}
+	return false;
+}
+
 static bool try_option(struct candidate *candidate, struct sch_queue *q,
 		       const struct sch_quota_option *option, enum action action)
 {
@@ -54,11 +78,7 @@ static bool try_option(struct candidate *candidate, struct sch_queue *q,
 		return sch__serve_if_fits(c, q, &rights, job);
 	if (action == RECLAIM)
 		return sch__reclaim(c, q, &rights, job);
-	enum sch_prospect prospect = sch__foresee_service(c, q, &rights, job);
-
-	if (prospect == SCH_MAY_START || prospect > candidate->prospect)
-		candidate->prospect = prospect;
-	return prospect == SCH_MAY_START;
+	return foresee_with(candidate, q, &rights) || foresee_further_up(candidate, q, option, rights.standing);
 }
 
 /* Takes ACTION in the first partition and with the first type of GPU where that works. */
@@ -197,19 +217,19 @@ static bool family_gets_nothing(const struct round *round, const struct sch_queu
 {
 	struct sch_cycle *c = round->c;
 
-	if (sch__resv_index(c->st)
-		->has_active_magnetic) /* The owners of other classes may have other ones. */
+	/* The owners of other classes may have other magnetic reservations. */
+	if (sch__resv_index(c->st)->has_active_magnetic)
 		return false;
 	struct sch_job witness = sch__witness(c, q, turn, SCH_LEAST_OF_FAMILY);
 	struct sch_family_room *room = sch__family_room(c, q, &witness, round->kind, round->version);
 
-	if (room->is_lacking || room->tried_version == 1 + c->decision.bytes)
+	if (room->is_lacking || room->tried_version == sch__decision_version(c))
 		return room->is_lacking;
 	enum sch_prospect prospect = foresee(c, &witness, round->kind);
 
 	room->is_lacking = prospect == SCH_LACKS_ROOM;
 	if (prospect == SCH_MAY_START)
-		room->tried_version = 1 + c->decision.bytes;
+		room->tried_version = sch__decision_version(c);
 	return room->is_lacking || prospect == SCH_BARRED;
 }
 
@@ -310,7 +330,7 @@ static bool take_turn(struct round *round, uint32_t queue)
 		if (result == INTERRUPTED)
 			return false;
 		if (walk->turn)
-			walk->turn->vain_visits = result == SERVED ? UINT32_MAX : walk->turn->vain_visits + 1;
+			walk->turn->vain_visits = result == SERVED ? SCH_JUST_SERVED : walk->turn->vain_visits + 1;
 		sch__walk_advance(walk);
 	}
 	if (c->decision.bytes == bytes) /* The next slice would do that again. */

@@ -25,6 +25,12 @@ struct sch_rights sch__quota_rights(struct sch_job_standing standing, const stru
 	return rights;
 }
 
+bool sch__is_new_in_queue(const struct sch_job *job)
+{
+	return job->reason == REASON_None || job->reason == REASON_PartitionDown ||
+	       job->reason == REASON_PartitionInactive;
+}
+
 struct sch_rights sch__job_rights(const struct sch_state *st, struct sch_ledger *ledger,
 				  const struct sch_job *job, const struct sch_part *part)
 {
@@ -32,8 +38,8 @@ struct sch_rights sch__job_rights(const struct sch_state *st, struct sch_ledger 
 
 	if (ledger && st->config.preempt_by != SCH_BY_NOTHING)
 		rights.standing.holder = sch__ledger_leaf(ledger, job);
-	/* A job that no cycle has seen takes its place in the queue, also before jobs of equal priority. */
-	if (job->reason == REASON_None && !job->plan_start_usec)
+	/* A new job takes its place in the queue, also before jobs of equal priority. */
+	if (sch__is_new_in_queue(job) && !job->plan_start_usec)
 		rights.plans = SCH_SEE_AHEAD;
 	if (st->config.preempt_by != SCH_BY_NOTHING || st->idle_gpus.count)
 		rights.victims = SCH_LOWER_JOBS;

@@ -40,6 +40,8 @@ static inline bool sch__is_owner(const struct sch_rights *rights)
 #define SCH_RIGHTS_OF_PROMISE \
 	((struct sch_rights){.goes_first = true, .plans = SCH_SEE_CLAIMS, .standing.kind = SCH_BEYOND_QUOTA})
 
+/* Whether JOB has had no turn yet, or none since its partition was closed. */
+bool sch__is_new_in_queue(const struct sch_job *job);
 /* The rights that JOB has at its place in the queue of PART. LEDGER is NULL without quotas. */
 struct sch_rights sch__job_rights(const struct sch_state *st, struct sch_ledger *ledger,
 				  const struct sch_job *job, const struct sch_part *part);

@@ -132,7 +132,7 @@ static uint32_t reason_of_family(struct sch_cycle *c, struct sch_queue *q, const
 	struct sch_job least = sch__witness(c, q, turn, SCH_LEAST_OF_FAMILY);
 	struct sch_family_room *room = sch__family_room(c, q, &least, SCH_BEYOND_QUOTA, c->freed.anything);
 
-	if (!room->is_lacking && room->tried_version != 1 + c->decision.bytes) {
+	if (!room->is_lacking && room->tried_version != sch__decision_version(c)) {
 		struct sch_outlook outlook = sch__foresee_visit(c, q, &least, true);
 
 		room->reason = outlook.reason.code;
@@ -140,7 +140,7 @@ static uint32_t reason_of_family(struct sch_cycle *c, struct sch_queue *q, const
 				   (outlook.prospect == SCH_BARRED && room->reason == REASON_Licenses);
 		if (room->is_lacking && key->licenses)
 			room->is_lacking = sch__foresee_visit(c, q, &most, false).reason.code == room->reason;
-		room->tried_version = 1 + c->decision.bytes;
+		room->tried_version = sch__decision_version(c);
 	}
 	if (!room->is_lacking ||
 	    sch__would_get_plan(c, q, &least, sch__cycle_request(c, &least, q->part), NULL))
@@ -254,7 +254,7 @@ void sch__pass_visited(struct sch_cycle *c, struct sch_queue *q)
 		c->new_jobs_left--;
 	if (turn && !job->plan_start_usec) {
 		turn->vain_visits =
-		    sch__read_notes(c, job->id)->is_touched ? UINT32_MAX : turn->vain_visits + 1;
+		    sch__read_notes(c, job->id)->is_touched ? SCH_JUST_SERVED : turn->vain_visits + 1;
 		turn->is_judged = false;
 	}
 	sch__walk_advance(&q->walk);

@@ -277,6 +277,7 @@ const struct sch_lower_jobs *sch__lower_jobs(struct sch_cycle *c, const struct s
 struct price {
 	uint64_t rank, work;
 	uint32_t node;
+	uint32_t previous; /* while it waits for more on its leaf: 1 + the index of the node before it, or 0 */
 };
 
 struct pricing {
@@ -497,13 +498,13 @@ static void take(struct sch_node_ranking *ranking, uint32_t index)
 	struct leaf alone = {0};
 	struct leaf *leaf = ranking->unit > 1 ? leaf_of(ranking, price[index].node) : &alone;
 
-	price[index].work = leaf->last;
+	price[index].previous = leaf->last;
 	leaf->last = index + 1;
 	if (!mu_bits_test(&ranking->without_victims, price[index].node))
 		leaf->count++;
 	if (ranking->unit > 1 && leaf->count < ranking->unit)
 		return;
-	for (; leaf->last; leaf->last = (uint32_t)price[leaf->last - 1].work, ranking->count++)
+	for (; leaf->last; leaf->last = price[leaf->last - 1].previous, ranking->count++)
 		mu_bits_set(&ranking->taken, price[leaf->last - 1].node);
 }
 

@@ -13,6 +13,7 @@
 #include "sched/backfill/qos_move.h"
 #include "sched/backfill/victim_nodes.h"
 #include "sched/backfill/waiting.h"
+#include "sched/policy/limit_reason.h"
 #include "sched/state/held_nodes.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/array.h"
@@ -674,7 +675,8 @@ static enum sch_prospect prospect_after(const struct visit *v, enum sch_outcome 
 {
 	if (outcome == SCH_FITS)
 		return SCH_MAY_START;
-	if (outcome == SCH_OVER_LIMIT || outcome == SCH_DEFERS || v->is_refused || limits_nodes(v->obstacle))
+	if (outcome == SCH_OVER_LIMIT || outcome == SCH_DEFERS || v->is_refused ||
+	    limits_nodes(v->obstacle) || sch__is_minimum_reason(v->obstacle))
 		return SCH_BARRED_ON_ITS_NODES;
 	return outcome == SCH_NO_ROOM ? SCH_LACKS_ROOM : SCH_BARRED;
 }

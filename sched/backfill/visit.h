@@ -39,7 +39,7 @@ enum sch_prospect {
 	SCH_MAY_START,
 	SCH_LACKS_ROOM, /* even with all victims that it may take */
 	SCH_BARRED,	/* by a limit, a reservation, licenses or its partition, whatever nodes are free */
-	SCH_BARRED_ON_ITS_NODES /* on those that it has found; another job may find others */
+	SCH_BARRED_ON_ITS_NODES /* on those that it has found, or for its size: another size may fare better */
 };
 
 struct sch_outlook {

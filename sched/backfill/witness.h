@@ -10,7 +10,7 @@
 
 enum sch_witness { SCH_LEAST_OF_CLASS, SCH_MOST_OF_CLASS, SCH_LEAST_OF_FAMILY, SCH_MOST_OF_FAMILY };
 
-/* The next job of TURN, which has no plan, with another size. */
+/* A copy of the next job of TURN, with another size. */
 struct sch_job sch__witness(struct sch_cycle *c, const struct sch_queue *q, const struct sch_class_turn *turn,
 			    enum sch_witness which);
 /* Whether the PROSPECT of the least job of the class of TURN rules out the others. */
@@ -18,11 +18,17 @@ bool sch__rules_out_class(const struct sch_class_turn *turn, enum sch_prospect p
 /* Whether to try the witnesses of TURN now. A class that they have not ruled out is tried again after twice as many visits. */
 bool sch__is_time_to_judge(const struct sch_class_turn *turn);
 
+/* A positive number that changes with each addition to the decision of C. */
+static inline uint64_t sch__decision_version(const struct sch_cycle *c)
+{
+	return 1 + c->decision.bytes;
+}
+
 /* What is known of the least job of a family, for all classes that have the same rights. */
 struct sch_family_room {
 	bool is_lacking;
 	uint32_t reason;	/* for which they all wait then */
-	uint64_t tried_version; /* 1 + the size of the decision when it was found to have room */
+	uint64_t tried_version; /* of the decision when it was found to have room; 0: not tried */
 };
 /* For WITNESS, which is such a job, with that KIND of standing. It holds until something is freed, as of VERSION. */
 struct sch_family_room *sch__family_room(struct sch_cycle *c, const struct sch_queue *q,

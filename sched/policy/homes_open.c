@@ -348,6 +348,7 @@ struct sch_homes *sch__homes_open(struct sch_ledger *ledger)
 {
 	if (!ledger->homes)
 		open_cache(ledger, find_cache(ledger->st, true));
+	ledger->homes->ledger = ledger; /* Readers share one picture. */
 	return ledger->homes;
 }
 

@@ -67,3 +67,11 @@ uint32_t sch__limit_reason(const struct sch_state *st, const struct sch_spot *s,
 		first = renamed_reasons[limit];
 	return first + kind_of(st, tres);
 }
+
+bool sch__is_minimum_reason(uint32_t reason)
+{
+	uint32_t first = first_reasons[SCH_LIMIT_MIN_TRES_JOB].qos;
+
+	return (reason >= first && reason <= first + OF_OTHERS) ||
+	       reason == license_reasons[SCH_LIMIT_MIN_TRES_JOB].qos;
+}

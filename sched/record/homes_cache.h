@@ -15,8 +15,8 @@ struct sch_homes_cache {
 	struct mu_map runs;	 /* struct sch_tenant by job ID; each is one allocation */
 	struct mu_map by_end;	 /* the tenants of leaves, by be32 leaf, be64 end, be32 job ID, be32 serial */
 	struct mu_map unplaced;	 /* by job ID: the runs that are not safe by their rows, and have no place */
-	struct mu_map
-	    unbound; /* by be64 start, be32 job ID: those that refuse to borrow, and are not safe either */
+	/* By be64 start, be32 job ID: the runs that refuse to borrow, and are not safe either. */
+	struct mu_map unbound;
 	struct mu_map changed_jobs; /* by ID */
 	struct mu_bits changed_nodes;
 	bool is_for_readers, is_in_use;

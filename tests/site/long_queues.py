@@ -19,6 +19,7 @@ SIZES = ("--gres=gpu:1", "--gres=gpu:1", "--gres=gpu:2", "--gres=gpu:4", "-N2 --
 OPTIONS = ("-Lsolver:1", "--time-min=10", "--borrow=no", "-pmain,upper", "-pupper", "-wn3", "-Cfast", "-a0-3", "--reservation=own",
            "--exclusive-user", "--no-requeue")
 LIMITS = ("GrpTRES=gres/gpu=20", "GrpTRES=mem=200000", "MaxJobs=8", "GrpTRESRunMins=cpu=9000", "MaxWall=200", "GrpTRES=node=6")
+MINIMUMS = ("MinTRESPerJob=cpu=4", "MinTRESPerJob=mem=16000")
 SETTINGS = ("PreemptType=preempt/qos PreemptMode=REQUEUE", "PreemptType=preempt/partition_prio PreemptMode=CANCEL", "PreemptType=preempt/none")
 ACTIVITY = ("starts", "preemptions", "cycles-compared", "reasons-compared", "decisions-after-reload")
 
@@ -45,8 +46,11 @@ def site_lines(draw, nodes):
 
 def account_lines(draw, nodes):
     has_quotas = draw.random() < 0.6
-    yield from ("qos low priority=0", "qos normal priority=50", "qos high priority=100 preempt=low")
-    yield "account department parent=root" + f" QuotaTRES=gres/gpu={2 * nodes}" * (has_quotas and draw.random() < 0.4)
+    is_nested = has_quotas and draw.random() < 0.4
+    yield from ("qos low priority=0", "qos normal priority=50")
+    yield "qos high priority=100 preempt=low " + draw.choice(MINIMUMS) * (draw.random() < 0.3)
+    yield "account division parent=root" + f" QuotaTRES=gres/gpu={3 * nodes}" * (is_nested and draw.random() < 0.5)
+    yield "account department parent=division" + f" QuotaTRES=gres/gpu={2 * nodes}" * is_nested
     for team in range(USERS // 2):
         quota = f" QuotaTRES=gres/gpu={nodes - draw.choice((0, 2))}" * has_quotas
         yield f"account team{team} parent={'department' if team else 'root'} qos=low,normal,high defaultqos=normal{quota}"
