@@ -26,8 +26,8 @@ static int64_t share_for(const struct sch_homes *homes, struct sch_home_budget b
 /* Adds the divided ones among NODES on which the job has a place to OWN, or if they are not the holder's to SPARE. Returns a bit
  * for each TRES of those that get a part of it. */
 static uint32_t add_divided(const struct sch_homes *homes, const struct sch_home_budget *budget,
-			    const struct sch_minimum *least, const struct mu_bits *nodes, struct mu_bits *own,
-			    struct mu_bits *spare)
+			    const struct sch_minimum *least, enum sch_spare_homes which,
+			    const struct mu_bits *nodes, struct mu_bits *own, struct mu_bits *spare)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits tightest = {0};
 	int64_t least_unowned = INT64_MAX;
@@ -40,10 +40,11 @@ static uint32_t add_divided(const struct sch_homes *homes, const struct sch_home
 		if (!share)
 			continue;
 		int64_t unowned = sch__unowned_share(homes, n);
+		bool is_home_of_department = share == SCH_WHOLE_NODE || unowned < share;
 
 		if (mu_bits_test(&homes->of[budget->holder->index].nodes, r)) {
 			mu_bits_set(own, r);
-		} else if (share == SCH_WHOLE_NODE || unowned < share) { /* It is a home of its department. */
+		} else if (which == SCH_ANY_HOMES || is_home_of_department) {
 			mu_bits_set(spare, r);
 		} else if (unowned <= least_unowned) {
 			if (unowned < least_unowned)
@@ -160,7 +161,7 @@ static void keep_to_blocks(const struct sch_homes *homes, const struct sch_home_
 
 void sch__keep_possible_homes(const struct sch_homes *homes, const struct sch_home_budget *budget,
 			      const struct sch_part *part, const struct sch_minimum *least,
-			      struct mu_bits *nodes)
+			      enum sch_spare_homes which, struct mu_bits *nodes)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits own = {0};
 	MU_CLEANUP(mu_bits_free) struct mu_bits spare = {0};
@@ -169,9 +170,10 @@ void sch__keep_possible_homes(const struct sch_homes *homes, const struct sch_ho
 	mu_bits_copy(&own, &homes->of[budget->holder->index].nodes);
 	mu_bits_and(&own, nodes);
 	mu_bits_andnot(&own, &homes->divided);
-	add_unowned(homes, budget, least, nodes, add_divided(homes, budget, least, nodes, &own, &spare),
-		    &spare);
-	if (topology->blocks && mu_bits_count(&spare))
+	uint32_t divided_tres = add_divided(homes, budget, least, which, nodes, &own, &spare);
+
+	add_unowned(homes, budget, least, nodes, divided_tres, &spare);
+	if (which == SCH_PACKED_HOMES && topology->blocks && mu_bits_count(&spare))
 		keep_to_blocks(homes, budget, topology, &spare);
 	mu_bits_andnot(nodes, &homes->with_quota);
 	mu_bits_or(nodes, &own);

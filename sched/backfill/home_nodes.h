@@ -6,6 +6,7 @@
 #ifndef SCHED_BACKFILL_HOME_NODES_H
 #define SCHED_BACKFILL_HOME_NODES_H
 
+#include "sched/backfill/rights.h"
 #include "sched/policy/homes.h"
 #include "sched/select/availability.h"
 
@@ -16,6 +17,6 @@ struct sch_home_place sch__least_place(const struct sch_homes *homes, const stru
  * which BUDGET could give a job with LEAST a home. It does not tell whether a whole home has room. */
 void sch__keep_possible_homes(const struct sch_homes *homes, const struct sch_home_budget *budget,
 			      const struct sch_part *part, const struct sch_minimum *least,
-			      struct mu_bits *nodes);
+			      enum sch_spare_homes which, struct mu_bits *nodes);
 
 #endif

@@ -30,8 +30,8 @@ static struct sch_home_budget find_possible_homes(struct sch_cycle *c, const str
 	const struct sch_homes *homes = c->ledger->homes;
 	const struct sch_request *request = search->request;
 	const struct sch_awaited_homes *awaited =
-	    sch__awaited_homes(c, search->holder, search->job, request->need.part, search->end_usec);
-	struct sch_home_budget budget = sch__home_budget(homes, search->holder);
+	    sch__awaited_homes(c, search->rights->homes, search->job, request->need.part, search->end_usec);
+	struct sch_home_budget budget = sch__home_budget(homes, search->rights->homes);
 
 	if (awaited)
 		sch__spend_share(homes, &budget, awaited->like, awaited->spare_share);
@@ -40,7 +40,8 @@ static struct sch_home_budget find_possible_homes(struct sch_cycle *c, const str
 	if (has_fixed_size(request) && mu_bits_count(&request->required) >= request->least.nodes)
 		mu_bits_and(ret, &request->required);
 	sch__mask_reserved(c, NULL, search->end_usec, ret);
-	sch__keep_possible_homes(homes, &budget, request->need.part, &request->least, ret);
+	sch__keep_possible_homes(homes, &budget, request->need.part, &request->least,
+				 search->rights->spare_homes, ret);
 	for (uint32_t i = 0; awaited && i < awaited->count; i++) {
 		struct sch_home_place place =
 		    sch__least_place(homes, &request->least, awaited->place[i].node);
@@ -219,7 +220,7 @@ uint32_t sch__choose_on_homes(struct sch_cycle *c, const struct sch_home_search 
 	mu_bits_and(&choice.own, nodes);
 	mu_bits_copy(&choice.spare, &choice.own);
 	mu_bits_and(&choice.spare, &homes->with_quota);
-	mu_bits_andnot(&choice.spare, &homes->of[search->holder->index].nodes);
+	mu_bits_andnot(&choice.spare, &homes->of[search->rights->homes->index].nodes);
 	mu_bits_andnot(&choice.own, &choice.spare);
 
 	/* 1. The homes that are bound already, unless the spare ones might give the job a better number of nodes. */
@@ -264,7 +265,8 @@ static bool is_on_possible_homes(struct sch_cycle *c, const struct sch_home_requ
 
 	mu_bits_copy(&nodes, request->nodes);
 	mu_bits_and(&nodes, &c->st->usable);
-	sch__keep_possible_homes(homes, &budget, request->part, &(struct sch_minimum){0}, &nodes);
+	sch__keep_possible_homes(homes, &budget, request->part, &(struct sch_minimum){0}, SCH_PACKED_HOMES,
+				 &nodes);
 	mu_bits_or(&nodes, &homes->of[tenant->holder->index].nodes);
 	c->steps += 1 + c->st->node_count / NODES_PER_STEP;
 	for (uint32_t i = 0; i < tenant->count; i++)

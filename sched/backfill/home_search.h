@@ -6,10 +6,11 @@
 #define SCHED_BACKFILL_HOME_SEARCH_H
 
 #include "sched/backfill/cycle.h"
+#include "sched/backfill/rights.h"
 #include "sched/policy/homes.h"
 
 struct sch_home_search {
-	const struct sch_quota_holder *holder;
+	const struct sch_rights *rights; /* which name the holder */
 	const struct sch_job *job;
 	const struct sch_request *request;
 	int64_t end_usec;

@@ -384,8 +384,8 @@ static uint32_t select_among(void *arg, const struct mu_bits *nodes)
 static uint32_t select_on_homes(struct search *s, struct mu_bits *nodes)
 {
 	const struct sch_request *request = s->p->request;
-	struct sch_home_search search = {s->scope->rights.homes, s->p->job, request, s->end_usec, &s->view,
-					 select_among,		 s};
+	struct sch_home_search search = {&s->scope->rights, s->p->job,	  request, s->end_usec,
+					 &s->view,	    select_among, s};
 
 	if (has_plain_scope(s->c, s->scope, s->p->job)) /* It has passed the quick test. */
 		mu_bits_and(nodes,

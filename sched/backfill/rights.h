@@ -19,14 +19,18 @@ static inline bool sch__reclaims(enum sch_victim_kind kind)
 	return kind == SCH_BORROWING_JOBS || kind == SCH_BORROWING_AND_LOWER_JOBS;
 }
 
+/* Which nodes a job may bind as homes. A larger job may get a packed one that a smaller job is kept from, so a witness tries all. */
+enum sch_spare_homes { SCH_PACKED_HOMES, SCH_ANY_HOMES };
+
 struct sch_rights {
 	bool goes_first; /* it is served before the queue */
 	enum sch_plans_seen plans;
 	enum sch_victim_kind victims;
 	struct sch_job_standing standing; /* bounds whom it takes; see sch__may_take */
 	const struct mu_bits *nodes;	  /* the only ones on which it has these rights; NULL: any */
-	const struct sch_quota_holder
-	    *homes;	       /* it has to be safe on the homes of this holder; NULL: it may borrow */
+	/* It has to be safe on the homes of this holder; NULL: it may borrow. */
+	const struct sch_quota_holder *homes;
+	enum sch_spare_homes spare_homes;
 	bool takes_held_nodes; /* it reclaims only jobs that have passed it; see held_nodes.h */
 };
 

@@ -175,10 +175,10 @@ static uint32_t choose_among(void *arg, const struct mu_bits *nodes)
 static uint32_t choose_until(const struct visit *v, const struct sch_search *search, int64_t until_usec)
 {
 	struct timed_search timed = {v->c, *search, until_usec};
-	struct sch_home_search on_homes = {v->scope->rights.homes, v->p.job,	 v->p.request, until_usec,
-					   search->view,	   choose_among, &timed};
+	struct sch_home_search on_homes = {&v->scope->rights, v->p.job,	    v->p.request, until_usec,
+					   search->view,      choose_among, &timed};
 
-	if (on_homes.holder)
+	if (on_homes.rights->homes)
 		return sch__choose_on_homes(v->c, &on_homes, search->nodes);
 	return choose_among(&timed, search->nodes);
 }
@@ -255,7 +255,7 @@ static bool find_victims_on_homes(const struct visit *v, struct sch_victim_searc
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_cycle *c = v->c;
 	const struct sch_rights *rights = &v->scope->rights;
-	struct sch_home_search homes = {rights->homes, v->p.job, v->p.request,
+	struct sch_home_search homes = {rights, v->p.job, v->p.request,
 					.end_usec = c->now_usec + search.length_usec};
 
 	sch__possible_homes(c, &homes, &nodes);
@@ -776,6 +776,7 @@ enum sch_prospect sch__foresee_service(struct sch_cycle *c, struct sch_queue *q,
 
 	c->steps += STEPS_PER_VISIT;
 	c->observer = NULL;
+	scope.rights.spare_homes = SCH_ANY_HOMES;
 	enum sch_outcome outcome = place(&v);
 	bool may_start = outcome == SCH_FITS || find_borrowers(&v, &victims);
 
