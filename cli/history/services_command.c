@@ -96,15 +96,28 @@ enum outcome { GOES_ON, SUCCEEDED, FAILED };
 struct wait {
 	uint32_t id;
 	bool is_for_release; /* and not only for a ready replica */
-	bool has_looked;
-	uint32_t release; /* its number, at the first look */
+	bool has_looked, has_seen_trial;
+	uint32_t release; /* the number of the one that it follows; 0: none */
 	struct mu_buf said;
 };
+
+/* The number of the release whose result is still open or has not been dealt with, or 0. */
+static uint32_t release_to_follow(const struct cli_service *s)
+{
+	const Mu__ServiceState *state = s->job->service;
+	bool has_new_count = state->scaled != s->wanted; /* which the scheduler has yet to see */
+
+	if (!state->release || state->release->phase == MU_RELEASE_PHASE(DONE))
+		return 0;
+	if (state->release->phase == MU_RELEASE_PHASE(FAILED) && has_new_count)
+		return 0;
+	return state->release->number;
+}
 
 static enum outcome judge_release(const struct wait *w, const Mu__ServiceState *state, struct mu_buf *text)
 {
 	if (state->release->number != w->release) {
-		mu_buf_str(text, "Another release has taken its place.");
+		mu_buf_str(text, "Another change has taken the place of this release.");
 		return FAILED;
 	}
 	mu_release_describe(state, text);
@@ -113,17 +126,69 @@ static enum outcome judge_release(const struct wait *w, const Mu__ServiceState *
 	return state->release->phase == MU_RELEASE_PHASE(DONE) ? SUCCEEDED : GOES_ON;
 }
 
-static enum outcome judge(const struct wait *w, const struct cli_service *s, struct mu_buf *text)
+/* Below feature version 9, only the replicas show a release. */
+static enum outcome judge_scripts(struct wait *w, const struct cli_service *s, struct mu_buf *text)
 {
-	if (w->is_for_release && w->release && s->job->service->release)
-		return judge_release(w, s->job->service, text);
-	mu_buf_printf(text, "%u of %u replicas are ready.", s->ready_count, s->wanted);
-	if (s->ready_count >= s->wanted || (s->ready_count && !w->is_for_release))
-		return SUCCEEDED;
-	if (s->job->priority)
+	const Mu__ServiceState *state = s->job->service;
+
+	for (size_t i = 0; i < s->replica_count; i++) {
+		const Mu__Replica *replica = s->replica[i]->replica;
+
+		if (replica->version == state->version || replica->exit)
+			continue;
+		if (!replica->version)
+			w->has_seen_trial = true;
+		mu_buf_str(text, "A new script is being released.");
 		return GOES_ON;
-	mu_buf_printf(text, " The service is held; see muster why %u.", w->id);
+	}
+	if (!w->has_seen_trial || !state->rejected_job)
+		return SUCCEEDED;
+	mu_buf_printf(text, "The release has failed; see muster why %u.", state->rejected_job);
 	return FAILED;
+}
+
+static bool has_starting_replica(const struct cli_service *s)
+{
+	for (size_t i = 0; i < s->replica_count; i++) {
+		const Mu__JobRow *job = s->replica[i];
+		bool is_unseen = job->state == JOB_PENDING && job->reason == REASON_None;
+
+		if (is_unseen || (job->state == JOB_RUNNING && !job->replica->ready_usec))
+			return true;
+	}
+	return false;
+}
+
+static enum outcome judge_replicas(const struct wait *w, const struct cli_service *s, struct mu_buf *text)
+{
+	bool needs_all = w->is_for_release && !w->release;
+
+	mu_buf_printf(text, "%u of %u replicas are ready.", s->ready_count, s->wanted);
+	if (s->ready_count >= s->wanted || (s->ready_count && !needs_all))
+		return SUCCEEDED;
+	if (!s->job->priority) {
+		mu_buf_printf(text, " The service is held; see muster why %u.", w->id);
+		return FAILED;
+	}
+	if (s->condition != MU_CONDITION(DOWN) || has_starting_replica(s))
+		return GOES_ON;
+	mu_buf_printf(text, " The service is down; see muster why %u.", w->id);
+	return FAILED;
+}
+
+static enum outcome judge(struct wait *w, const struct cli_service *s, struct mu_buf *text)
+{
+	enum outcome outcome = SUCCEEDED;
+
+	if (w->is_for_release && !s->job->service->release)
+		outcome = judge_scripts(w, s, text);
+	else if (w->release && s->job->service->release)
+		outcome = judge_release(w, s->job->service, text);
+	if (outcome != SUCCEEDED)
+		return outcome;
+	if (text->len)
+		mu_buf_str(text, " ");
+	return judge_replicas(w, s, text);
 }
 
 /* An outage of the controllers is waited out. */
@@ -140,8 +205,8 @@ static enum outcome look(struct cli *c, struct wait *w)
 		cli_error(c, "%s", err.text);
 		return FAILED;
 	}
-	if (!w->has_looked && s.job->service->release)
-		w->release = s.job->service->release->number;
+	if (!w->has_looked && w->is_for_release)
+		w->release = release_to_follow(&s);
 	w->has_looked = true;
 	enum outcome outcome = judge(w, &s, &text);
 

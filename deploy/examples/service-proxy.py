@@ -33,6 +33,7 @@ global
 defaults
     mode http
     timeout connect 2s
+    timeout http-request 10s
     timeout client 1h
     timeout server 1h
     option http-server-close
@@ -81,25 +82,35 @@ def resolve(addresses: list[str]) -> set[Address]:
     return resolved
 
 
-def find_service(word: str) -> Service | None:
-    """None if that cannot be found out now."""
-    key, owner = ("job_id", []) if word.isdigit() else ("name", [f"--user={os.getuid()}"])
+def find_service(wanted: dict[str, str], *options: str) -> Service | None:
+    """The service that has the WANTED members. None if that cannot be found out now."""
     try:
-        listed = subprocess.run(["muster", "services", "--json", *owner], stdout=subprocess.PIPE, check=True, timeout=ASK_SEC)
+        listed = subprocess.run(["muster", "services", "--json", *options], stdout=subprocess.PIPE, check=True, timeout=ASK_SEC)
     except subprocess.SubprocessError:
         return None
     reply = json.loads(listed.stdout)
     if reply["stale"]:
         return None
     for found in reply["services"]:
-        if str(found[key]) == word:
+        if all(str(found[key]) == value for key, value in wanted.items()):
             is_expected = found["condition"] != "Down" and found["maximum"] > 0
             return Service(found["job_id"], resolve(found["addresses"]), is_expected, is_expected and found["condition"] == "Idle")
     return Service()
 
 
+def follow_service(word: str, last_id: int) -> Service | None:
+    """A service keeps its name and ID when a coordinator becomes its owner."""
+    if word.isdigit():
+        return find_service({"job_id": word})
+    own = find_service({"name": word}, f"--user={os.getuid()}")
+    if own is None or own.job_id or not last_id:
+        return own
+    return find_service({"name": word, "job_id": str(last_id)})
+
+
 def send(control: pathlib.Path, command: str) -> str:
     with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(ASK_SEC)
         connection.connect(str(control))
         connection.sendall(command.encode() + b"\n")
         return connection.makefile().read()
@@ -113,11 +124,15 @@ def has_requests(control: pathlib.Path) -> bool:
 def update(control: pathlib.Path, slots: dict[Address, int], service: Service) -> None:
     """A server in maintenance gets no new requests, and finishes those that it has."""
     for address in service.addresses - slots.keys():
-        slot = slots[address] = min(set(range(1, SLOTS + 1)) - set(slots.values()))
+        slot = min(set(range(1, SLOTS + 1)) - set(slots.values()))
+        unconfirmed = ("", slot)  # If the command fails, the next update clears this slot.
+        slots[unconfirmed] = slot
         server = f"set server service/replica{slot}"
         send(control, f"{server} addr {address[0]} port {address[1]}; {server} state ready")
+        slots[address] = slots.pop(unconfirmed)
     for address in slots.keys() - service.addresses:
-        send(control, f"set server service/replica{slots.pop(address)} state maint")
+        send(control, f"set server service/replica{slots[address]} state maint")
+        del slots[address]
     send(control, f"experimental-mode on; set var proc.holds int({int(service.is_expected)})")
     if service.is_asleep and has_requests(control):
         with contextlib.suppress(subprocess.TimeoutExpired):
@@ -133,13 +148,16 @@ def serve(haproxy: str, word: str, listen: str, directory: pathlib.Path) -> int:
     with subprocess.Popen([haproxy, "-db", "-f", str(configuration)]) as proxy:
         try:
             while proxy.poll() is None:
-                answer = find_service(word)
+                answer = follow_service(word, service.job_id)
                 if answer is not None:
                     service, lapse_time = answer, time.monotonic() + LAPSE_SEC
                 elif time.monotonic() > lapse_time:
-                    service = Service()
-                if control.exists():
-                    update(control, slots, service)
+                    service = Service(service.job_id)
+                try:
+                    if control.exists():
+                        update(control, slots, service)
+                except (OSError, ValueError) as error:
+                    print(f"service-proxy: cannot update HAProxy, and tries again: {error}", file=sys.stderr)
                 time.sleep(1)
         finally:
             proxy.terminate()

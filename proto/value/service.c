@@ -200,8 +200,9 @@ void mu_replica_describe(const Mu__JobRow *job, struct mu_buf *out)
 		mu_buf_str(out, "is ready, but gets no requests in the first half of its trial");
 	} else if (job->spec && job->spec->health_path) {
 		mu_buf_str(out, "runs, but has not written \"ready PORT\" to $MUSTER_PROGRESS, or does not "
-				"answer on its health path yet");
+				"answer on its health path yet; see its output");
 	} else {
-		mu_buf_str(out, "runs, but has not written \"ready PORT\" to $MUSTER_PROGRESS yet");
+		mu_buf_str(out, "runs, but has not written \"ready PORT\" to $MUSTER_PROGRESS, or does not "
+				"hold that port yet; see its output");
 	}
 }

@@ -1,6 +1,7 @@
 /* sched/job/evolve_service.c: see evolve_service.h. */
 #include "sched/job/evolve_service.h"
 
+#include "proto/base/hash.h"
 #include "proto/value/service.h"
 #include "proto/value/signals.h"
 #include "sched/fault/end_record.h"
@@ -52,6 +53,20 @@ static int check_open(const struct sch_want *want, uint32_t uid, struct mu_err *
 	return mu_fail(err, MU_EPARTDOWN, "Its partition takes no new jobs of this user");
 }
 
+/* A job's key opens steps in it. A service can change its owner, so the key of one replica must not give that of another. */
+static void give_key(const struct sch_state *st, const struct sch_job *service, struct sch_job *replica)
+{
+	uint8_t input[sizeof service->job_key + sizeof replica->id];
+	size_t len = service->job_key_len;
+	struct mu_hash key;
+
+	memcpy(input, service->job_key, len);
+	mu_put_be32(input + len, replica->id);
+	mu_hash_bytes(input, len + sizeof replica->id, &key);
+	replica->job_key_len = service->job_key_len;
+	memcpy(replica->job_key, sch__since(st, SCH_LEVEL_SERVICE_OBJECTS) ? key.b : service->job_key, len);
+}
+
 static int submit_replica(struct sch_ev *ev, const struct sch_job *service, struct mu_err *err)
 {
 	Mu__JobSpec *spec = sch__spec_open(service->spec, ev->arena);
@@ -72,10 +87,10 @@ static int submit_replica(struct sch_ev *ev, const struct sch_job *service, stru
 	if (sch__jobs_full(ev->st, 1))
 		return sch__refuse(err, MU_EMAXJOBS);
 	submitted.spec = spec;
-	submitted.job_key = (ProtobufCBinaryData){service->job_key_len, (uint8_t *)service->job_key};
 	(void)sch__job_ids_seek(ev->st, 1);
 	struct sch_job *j = sch__job_create_for(ev, &owner, &submitted, &want);
 
+	give_key(ev->st, service, j);
 	SCH_SET(j->rare->replica, version, service->rare->service->version);
 	j->limit_granted = service->limit_granted;
 	sch__queue_in(ev->st, j);
@@ -111,8 +126,18 @@ static void hold(struct sch_ev *ev, struct sch_job *service)
 	SCH_SET(state, failures, 0);
 }
 
-static void scale(Mu__ServiceState *state, const Mu__ServiceAction *action)
+static void scale(struct sch_ev *ev, struct sch_job *service, const Mu__ServiceAction *action)
 {
+	Mu__ServiceState *state = service->rare->service;
+	const struct mu_service_terms *terms = service->rare->service_terms;
+	bool is_by_user = action->replicas != state->scaled && terms->min_replicas == terms->max_replicas;
+	bool has_failed = state->release && state->release->phase == MU_RELEASE_PHASE(FAILED);
+
+	/* The failure is then no longer the result of the last change, for which a user may wait. */
+	if (is_by_user && has_failed && !state->fallback_version) {
+		sch__release_begin(ev, service, 0, service->who->uid);
+		SCH_SET(state->release, phase, MU_RELEASE_PHASE(DONE));
+	}
 	SCH_SET(state, scaled, action->replicas);
 	SCH_SET(state, is_asleep, !action->replicas);
 	SCH_SET(state, lower_usec, action->lower_usec);
@@ -222,7 +247,7 @@ static void act_on_object(struct sch_ev *ev, struct sch_job *j, const Mu__Servic
 		sch__release_roll_back(ev, j, action);
 		break;
 	case KIND(SCALE):
-		scale(j->rare->service, action);
+		scale(ev, j, action);
 		break;
 	case KIND(SET_CONDITION):
 		set_condition(ev, j, action);

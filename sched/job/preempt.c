@@ -6,6 +6,7 @@
 #include "proto/base/map_walk.h"
 #include "proto/base/min_max.h"
 #include "proto/config/conf.h"
+#include "proto/value/service.h"
 #include "proto/value/signals.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
@@ -195,7 +196,10 @@ static void give_way(struct sch_ev *ev, struct sch_job *j, const Mu__Preempt *p)
 	}
 	sch__str_set(ev->st, &j->run->end_detail, detail);
 	/* A replica has left the list, and finishes its answers. Many servers would abort those at the signal. */
-	if (p->grace_sec && !(sch__rare(j)->replica && sch__since(ev->st, SCH_LEVEL_SERVICE_OBJECTS)))
+	bool drains_quietly = sch__rare(j)->replica && !j->rare->service_terms->has_signal &&
+			      sch__since(ev->st, SCH_LEVEL_SERVICE_OBJECTS);
+
+	if (p->grace_sec && !drains_quietly)
 		warn(ev, j);
 }
 

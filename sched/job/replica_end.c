@@ -41,9 +41,9 @@ void sch__service_drop_place(Mu__ServiceState *state, uint32_t job)
 static void keep_place(struct sch_ev *ev, const struct sch_job *j, Mu__ServiceState *state)
 {
 	Mu__ServicePlace place = MU__SERVICE_PLACE__INIT;
+	bool may_be_lost = j->rare->replica->lapse == MU_LAPSE(SILENT) && !j->rare->replica->in_place;
 
-	if (j->run->preempt_end_usec || j->end_state == JOB_NODE_FAIL ||
-	    j->rare->replica->lapse == MU_LAPSE(SILENT))
+	if (j->run->preempt_end_usec || j->end_state == JOB_NODE_FAIL || may_be_lost)
 		return;
 	if (!j->run->node_list || state->n_place >= MU_REPLICAS_MAX || find_place(state, j->id))
 		return;

@@ -45,8 +45,16 @@ static void set_ready(struct sch_ev *ev, struct sch_job *j, const struct sch_nod
 	sch__replace(&replica->host, host);
 	SCH_SET(replica, port, port);
 	sch__touch(ev->st, &j->rec);
+	if (replica->lapse && !replica->version) /* Its trial time begins anew. */
+		SCH_SET(replica, ready_usec, ev->now);
 	if (replica->lapse)
 		set_lapse(ev, j, MU_LAPSE(NONE));
+	/* A node withdraws an old load by announcing the port again. */
+	if (replica->reports_load) {
+		SCH_SET(replica, reports_load, false);
+		SCH_SET(replica, load_milli, 0);
+		sch__wake(ev->st);
+	}
 	if (replica->ready_usec)
 		return;
 	SCH_SET(replica, ready_usec, ev->now);

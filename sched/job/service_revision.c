@@ -2,6 +2,7 @@
 #include "sched/job/service_revision.h"
 
 #include "proto/base/alloc.h"
+#include "proto/base/hash.h"
 #include "proto/base/min_max.h"
 #include "proto/value/service.h"
 #include "sched/job/evolve_job.h"
@@ -207,6 +208,19 @@ static bool is_on_trial(const Mu__ServiceState *state, const struct sch_job *j)
 	return state->release && state->release->job == j->id && !j->rare->replica->withdrawn_usec;
 }
 
+/* The owner may know the key of a service from 0.7.0, and the next one knows that of TRIAL. Neither knows both. */
+static void renew_key(struct sch_job *service, const struct sch_job *trial)
+{
+	struct mu_hasher hasher;
+	struct mu_hash key;
+
+	mu_hasher_init(&hasher);
+	mu_hasher_add(&hasher, service->job_key, service->job_key_len);
+	mu_hasher_add(&hasher, trial->job_key, trial->job_key_len);
+	mu_hasher_done(&hasher, &key);
+	memcpy(service->job_key, key.b, service->job_key_len);
+}
+
 void sch__release_adopt(struct sch_ev *ev, struct sch_job *service, struct sch_job *trial)
 {
 	Mu__ServiceState *state = service->rare->service;
@@ -226,6 +240,7 @@ void sch__release_adopt(struct sch_ev *ev, struct sch_job *service, struct sch_j
 		return;
 	}
 	if (is_object) {
+		renew_key(service, trial);
 		keep_revision(ev, service);
 		if (state->n_revision > REVISIONS_MAX)
 			drop_revision(state, state->revision[0]->version);
@@ -254,15 +269,19 @@ void sch__release_finish(struct sch_ev *ev, struct sch_job *service, const Mu__S
 void sch__release_roll_back(struct sch_ev *ev, struct sch_job *service, const Mu__ServiceAction *action)
 {
 	Mu__ServiceState *state = service->rare->service;
-	const Mu__Revision *fallback = find_revision(state, state->fallback_version);
 	struct change change;
 
 	if (!state->release || state->release->number != action->release)
 		return;
+	bool is_done = state->release->phase == MU_RELEASE_PHASE(DONE);
+	const Mu__Revision *fallback = find_revision(state, state->fallback_version);
+
+	if (is_done && state->n_revision)
+		fallback = state->revision[state->n_revision - 1];
 	if (fallback && !resolve_revision(ev->st, service, fallback, ev->arena, &change, &(struct mu_err){0}))
 		return_to(ev, service, fallback->version, &change);
 	SCH_SET(state, fallback_version, 0);
-	if (state->release->phase != MU_RELEASE_PHASE(ROLLING))
+	if (!is_done && state->release->phase != MU_RELEASE_PHASE(ROLLING))
 		return;
 	set_phase(ev, state->release, MU_RELEASE_PHASE(FAILED));
 	SCH_SET(state->release, failure, action->failure);
@@ -276,7 +295,8 @@ static uint32_t version_before_release(const Mu__ServiceState *state)
 {
 	if (state->fallback_version)
 		return state->fallback_version;
-	if (state->release && state->release->phase == MU_RELEASE_PHASE(TRIAL))
+	if (state->release && (state->release->phase == MU_RELEASE_PHASE(TRIAL) ||
+			       state->release->phase == MU_RELEASE_PHASE(FAILED)))
 		return state->version;
 	return state->n_revision ? state->revision[state->n_revision - 1]->version : 0;
 }
@@ -316,6 +336,15 @@ static int check_roll_back(const struct sch_state *st, const Mu__Event *event, c
 	return err->code;
 }
 
+/* The proxy of a former owner goes on serving. */
+static bool may_wake(const Mu__ServiceState *state, uint32_t uid)
+{
+	for (size_t i = 0; i < state->n_revision; i++)
+		if (state->revision[i]->uid == uid)
+			return true;
+	return false;
+}
+
 static int check_request(const struct sch_state *st, const Mu__Event *event, struct mu_arena *arena,
 			 struct change *ret, struct mu_err *err)
 {
@@ -324,7 +353,10 @@ static int check_request(const struct sch_state *st, const Mu__Event *event, str
 
 	if (!service)
 		return mu_fail(err, MU_EJOBID, "Job %u is not a service, or has ended", request->job);
-	if (!sch__may_stop(st, event->author, service))
+	bool is_former_owner_waking = request->kind == MU__SERVICE_REQUEST__KIND__WAKE &&
+				      may_wake(service->rare->service, event->author->uid);
+
+	if (!is_former_owner_waking && !sch__may_stop(st, event->author, service))
 		return sch__refuse(err, MU_EPERM);
 	if (request->kind == MU__SERVICE_REQUEST__KIND__ROLL_BACK)
 		return check_roll_back(st, event, service, arena, ret, err);
@@ -367,6 +399,7 @@ static void roll_back_on_request(struct sch_ev *ev, struct sch_job *service, str
 	if (version != state->version) {
 		keep_revision(ev, service);
 		return_to(ev, service, version, change);
+		SCH_SET(state, fallback_version, 0); /* No failure brings back what the user has left. */
 	}
 	SCH_SET(state, blamed_job, 0);
 	sch__release_begin(ev, service, 0, ev->author->uid);

@@ -12,8 +12,6 @@
 #include "sched/state/queue.h"
 #include "sched/state/service.h"
 
-enum { LAPSE_SEC = 30 }; /* in which a replica may become ready again */
-
 /* ---- steps about single replicas ---- */
 
 static void see_out(struct sch_review *r, const struct sch_replica *replica)
@@ -54,20 +52,11 @@ static void stop_outdated(struct sch_review *r)
 				sch__act_to_end(r, SCH_ACTION(STOP), replica, MU_REPLICA_EXIT(SCRIPT));
 }
 
-/* Silence says nothing about the replica itself, so that one stays until it has a successor. */
-static void stop_unhealthy(struct sch_review *r)
+static void stop_slow_starters(struct sch_review *r)
 {
 	SCH_EACH_REPLICA (replica, r, SCH_STAGE_STARTING)
 		if (sch__has_come(r, sch__run_since(replica->job) + sch__ready_timeout_usec(r, replica)))
 			sch__act_to_end(r, SCH_ACTION(STOP), replica, MU_REPLICA_EXIT(START_TIMEOUT));
-	SCH_EACH_REPLICA (replica, r, SCH_STAGE_LAPSED) {
-		if (replica->row->lapse == MU_LAPSE(SILENT)) {
-			if (r->in[SCH_STAGE_LISTED].count >= r->wanted)
-				sch__act_to_end(r, SCH_ACTION(STOP), replica, MU_REPLICA_EXIT(NODE));
-		} else if (sch__has_come(r, replica->row->lapse_usec + LAPSE_SEC * SCH_USEC)) {
-			sch__act_to_end(r, SCH_ACTION(STOP), replica, MU_REPLICA_EXIT(UNHEALTHY));
-		}
-	}
 }
 
 /* Before a maintenance, a shorter run is better than none. */
@@ -97,11 +86,21 @@ static const struct step {
 	void (*take)(struct sch_review *r);
 	bool needs_complete_rows;
 } steps[] = {
-    {see_out_leaving, false},	{stop_outdated, false},		{stop_unhealthy, false},
-    {sch__judge_trial, false},	{sch__judge_rollout, true},	{sch__follow_load, true},
-    {sch__plan_turns, false},	{sch__withdraw_surplus, false}, {sch__withdraw_expired, false},
-    {sch__adjust_count, false}, {sch__give_up_places, true},	{shorten_before_reservations, true},
-    {sch__make_room, false},	{sch__judge_condition, true},
+    {see_out_leaving, false},
+    {stop_outdated, false},
+    {stop_slow_starters, false},
+    {sch__stop_lapsed, false},
+    {sch__judge_trial, false},
+    {sch__judge_rollout, true},
+    {sch__follow_load, true},
+    {sch__plan_turns, false},
+    {sch__withdraw_surplus, false},
+    {sch__withdraw_expired, false},
+    {sch__adjust_count, false},
+    {sch__give_up_places, true},
+    {shorten_before_reservations, true},
+    {sch__make_room, false},
+    {sch__judge_condition, true},
 };
 
 static void review(const struct sch_service_cycle *cycle, const struct sch_job *service,

@@ -2,14 +2,19 @@
 #include "sched/service/release.h"
 
 #include "proto/base/min_max.h"
+#include "sched/service/turns.h"
 #include "sched/state/queue.h"
 #include "sched/state/service.h"
 
-static bool has_waited_too_long(struct sch_review *r, const struct sch_replica *replica)
+enum { PROBATION_SEC = 300 }; /* after a rollout */
+
+/* The wait counts from SINCE_USEC at the earliest. */
+static bool has_waited_too_long(struct sch_review *r, const struct sch_replica *replica, int64_t since_usec)
 {
 	const struct sch_job *job = replica->job;
 
-	return job->queued && sch__has_come(r, job->eligible_usec + sch__ready_timeout_usec(r, replica));
+	return job->queued &&
+	       sch__has_come(r, MU_MAX(job->eligible_usec, since_usec) + sch__ready_timeout_usec(r, replica));
 }
 
 static void judge_ready_trial(struct sch_review *r, const struct sch_replica *trial)
@@ -18,7 +23,10 @@ static void judge_ready_trial(struct sch_review *r, const struct sch_replica *tr
 	    MU_MIN(trial->job->rare->service_terms->trial_sec * SCH_USEC, trial->length_usec / 4);
 	int64_t ready_usec = trial->row->ready_usec;
 
-	if (trial->row->lapse) {
+	if (trial->row->lapse == MU_LAPSE(SILENT)) {
+		if (sch__has_come(r, sch__recovery_end_usec(r, trial)))
+			sch__act_to_end(r, SCH_ACTION(STOP), trial, MU_REPLICA_EXIT(NODE));
+	} else if (trial->row->lapse) {
 		sch__act_to_end(r, SCH_ACTION(STOP), trial, MU_REPLICA_EXIT(UNHEALTHY));
 	} else if (trial->row->is_held_back) {
 		if (!r->in[SCH_STAGE_LISTED].count || sch__has_come(r, ready_usec + trial_usec / 2))
@@ -40,7 +48,9 @@ void sch__judge_trial(struct sch_review *r)
 	if (!trial || r->has_acted)
 		return;
 	if (trial->job->state == JOB_PENDING) {
-		if (has_waited_too_long(r, trial))
+		bool is_getting_room = trial->row->got_room && sch__is_making_room(r);
+
+		if (!is_getting_room && has_waited_too_long(r, trial, 0))
 			sch__act_to_end(r, SCH_ACTION(STOP), trial, MU_REPLICA_EXIT(NO_ROOM));
 	} else if (!sch__replica_runs(trial->job)) {
 		return;
@@ -86,18 +96,43 @@ static void roll_back(struct sch_review *r, Mu__Release__Failure failure, uint32
 	SCH_SET(action, successor, job);
 }
 
+/* A service can be short of replicas all the time. Its rollout goes on as long as the turns do. */
+static bool is_stalled(struct sch_review *r, const struct sch_replica *pending)
+{
+	int64_t progress_usec = 0;
+
+	if (r->in[SCH_STAGE_STARTING].count || sch__is_making_room(r))
+		return false;
+	SCH_EACH_REPLICA (replica, r, SCH_STAGE_LISTED)
+		if (replica->row->version == r->state->version)
+			progress_usec = MU_MAX(progress_usec, replica->row->ready_usec);
+	return has_waited_too_long(r, pending, progress_usec);
+}
+
+/* With few replicas, a rollout ends too soon to show much more than the trial has. */
+static bool has_failed_probation(const struct sch_review *r)
+{
+	const Mu__Release *release = r->state->release;
+
+	if (!release || release->phase != MU_RELEASE_PHASE(DONE) || !release->job || !r->state->n_revision)
+		return false;
+	return r->state->blamed_job && !r->in[SCH_STAGE_LISTED].count &&
+	       r->now_usec < release->since_usec + PROBATION_SEC * SCH_USEC;
+}
+
 void sch__judge_rollout(struct sch_review *r)
 {
 	const Mu__ServiceState *state = r->state;
 	const struct sch_replica *pending = r->in[SCH_STAGE_PENDING].v;
+	bool is_rolling =
+	    state->release && (state->release->phase == MU_RELEASE_PHASE(ROLLING) || state->fallback_version);
 
-	if (!state->release ||
-	    (state->release->phase != MU_RELEASE_PHASE(ROLLING) && !state->fallback_version))
+	if (!is_rolling && !has_failed_probation(r))
 		return;
 	if (state->blamed_job)
 		roll_back(r, MU_RELEASE_FAILURE(REPLICA_FAILED), state->blamed_job);
 	else if (is_rolled_out(r))
 		end_rollout(r, SCH_ACTION(FINISH_RELEASE));
-	else if (pending && has_waited_too_long(r, pending))
+	else if (pending && is_stalled(r, pending))
 		roll_back(r, MU_RELEASE_FAILURE(NO_ROOM), pending->job->id);
 }

@@ -10,8 +10,6 @@
 #include "sched/state/queue.h"
 #include "sched/state/service.h"
 
-enum { MARGIN_SEC = 2 }; /* for the delays of the log and the nodes */
-
 /* SCH_STAGES for none. */
 static enum sch_stage stage_of(const struct sch_job *job)
 {
@@ -60,7 +58,7 @@ static void find_times(const struct sch_state *st, struct sch_replica *replica)
 		replica->grace_usec = terms->signal_sec * SCH_USEC;
 	else
 		replica->grace_usec = MU_MIN(sch__reclaim_terms(st, job).grace_usec, length_usec / 4);
-	int64_t stopping_usec = replica->drain_usec + replica->grace_usec + MARGIN_SEC * SCH_USEC;
+	int64_t stopping_usec = replica->drain_usec + replica->grace_usec + SCH_REPLICA_MARGIN_SEC * SCH_USEC;
 
 	replica->leave_usec = since_usec + MU_MAX(length_usec - stopping_usec, length_usec / 2);
 }

@@ -7,6 +7,8 @@
 
 #define SCH_ACTION(name) MU__SERVICE_ACTION__KIND__##name
 
+enum { SCH_REPLICA_MARGIN_SEC = 2 }; /* for the delays of the log and the nodes */
+
 /* A replica that is suspended, preempted or completing has none, so another one is added in its place. */
 enum sch_stage {
 	SCH_STAGE_PENDING,

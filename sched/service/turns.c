@@ -2,13 +2,15 @@
 #include "sched/service/turns.h"
 
 #include "proto/base/min_max.h"
+#include "proto/config/conf_fields.h"
 #include "sched/service/places.h"
 #include "sched/state/gpu_drain.h"
 #include "sched/state/queue.h"
 
 enum {
-	MARGIN_SEC = 2,	    /* for the delays of the log and the nodes */
 	ROOM_WAIT_SEC = 10, /* a successor that is pending for so long has no room */
+	RECOVERY_SEC = 30,  /* in which a replica may become ready again */
+	SILENCE_SEC = 300,  /* the same if its node is silent */
 	TRIES_MAX = 3,	    /* of a service that has never been ready */
 	SPREAD_COUNT = 8,   /* so many are added one by one, so that each sees where the others run */
 	ADDS_MAX = 16,	    /* for one service in one cycle */
@@ -50,7 +52,8 @@ void sch__plan_turns(struct sch_review *r)
 		    sch__run_since(replica->job) + replica->length_usec - replica->leave_usec;
 		int64_t turn_usec = 2 * start_usec + stopping_usec + ROOM_WAIT_SEC * SCH_USEC;
 		int64_t in_place_usec = replica->leave_usec - turns * turn_usec;
-		int64_t last_usec = replica->leave_usec - start_usec * 5 / 4 - MARGIN_SEC * SCH_USEC;
+		int64_t last_usec =
+		    replica->leave_usec - start_usec * 5 / 4 - SCH_REPLICA_MARGIN_SEC * SCH_USEC;
 
 		turns++;
 		if (!first)
@@ -67,6 +70,46 @@ void sch__plan_turns(struct sch_review *r)
 	}
 	if (first && !first->exit && is_due(r, first, first_turn_usec))
 		first->exit = MU_REPLICA_EXIT(TIME_LIMIT);
+}
+
+/* ---- replicas that are no longer ready ---- */
+
+/* A node that is still in service after SlurmdTimeout has been heard again. */
+int64_t sch__recovery_end_usec(const struct sch_review *r, const struct sch_replica *replica)
+{
+	int64_t sec = RECOVERY_SEC;
+
+	if (replica->row->lapse == MU_LAPSE(SILENT))
+		sec += MU_MAX((int64_t)SILENCE_SEC, (int64_t)mu_config_slurmd_timeout_sec(sch__conf(r->st)));
+	return replica->row->lapse_usec + sec * SCH_USEC;
+}
+
+static Mu__ReplicaExit exit_of_lapsed(const struct sch_replica *replica)
+{
+	return replica->row->lapse == MU_LAPSE(SILENT) ? MU_REPLICA_EXIT(NODE) : MU_REPLICA_EXIT(UNHEALTHY);
+}
+
+/* An overload can fail the probes of all replicas at once, and silence says nothing about a replica. So each stays until it has
+ * a successor, or sch__make_room needs its room. */
+void sch__stop_lapsed(struct sch_review *r)
+{
+	size_t listed = r->in[SCH_STAGE_LISTED].count, have = listed + r->in[SCH_STAGE_LAPSED].count;
+
+	SCH_EACH_REPLICA (replica, r, SCH_STAGE_LAPSED) {
+		bool goes;
+
+		if (replica->row->lapse == MU_LAPSE(SILENT))
+			goes = listed >= r->wanted;
+		else if (have > r->wanted || !is_on_usable_nodes(replica->job))
+			goes = sch__has_come(r, sch__recovery_end_usec(r, replica));
+		else
+			goes =
+			    sch__has_come(r, replica->row->lapse_usec + sch__ready_timeout_usec(r, replica));
+		if (!goes)
+			continue;
+		sch__act_to_end(r, SCH_ACTION(STOP), replica, exit_of_lapsed(replica));
+		have--;
+	}
 }
 
 /* ---- leaving ---- */
@@ -142,12 +185,31 @@ static void make_room_in_stage(struct sch_review *r, const struct sch_job *trial
 			withdraw_in_place(r, &r->in[stage].v[i], MU_REPLICA_EXIT(SCRIPT), trial);
 }
 
+/* SUCCESSOR may be NULL. A replica that has written "unready" knows best when it is ready again. */
+static void make_room_among_lapsed(struct sch_review *r, const struct sch_job *successor)
+{
+	uint32_t searches = 0;
+
+	SCH_EACH_REPLICA (replica, r, SCH_STAGE_LAPSED) {
+		if (replica->row->lapse == MU_LAPSE(SAID) ||
+		    !sch__has_come(r, sch__recovery_end_usec(r, replica)))
+			continue;
+		if (!successor || fits_in_place(r, successor, replica))
+			withdraw_in_place(r, replica, exit_of_lapsed(replica), successor);
+		if (r->has_acted || ++searches == FIT_SEARCHES_MAX)
+			return;
+	}
+}
+
 static void make_room_for_successor(struct sch_review *r)
 {
 	const struct sch_job *successor = pending_successor(r);
 	uint32_t searches = 0;
 
 	if (successor ? !has_no_room(r, successor) : !is_refused_by_limit(r))
+		return;
+	make_room_among_lapsed(r, successor);
+	if (r->has_acted)
 		return;
 	SCH_EACH_REPLICA (replica, r, SCH_STAGE_LISTED) {
 		if (!replica->exit ||
@@ -168,6 +230,11 @@ static bool is_freeing_room(const struct sch_review *r)
 	return job && job->state == JOB_COMPLETING && is_on_usable_nodes(job);
 }
 
+bool sch__is_making_room(const struct sch_review *r)
+{
+	return r->in[SCH_STAGE_LEAVING].count || r->state->n_place || is_freeing_room(r);
+}
+
 /* Whether the service is short of a replica that is on its way. Each of these waits has a bound. */
 static bool is_in_turn(const struct sch_review *r)
 {
@@ -175,8 +242,7 @@ static bool is_in_turn(const struct sch_review *r)
 
 	if (trial && trial->row->got_room && sch__lives(trial->job))
 		return true;
-	return r->in[SCH_STAGE_LEAVING].count || r->in[SCH_STAGE_STARTING].count || r->state->n_place ||
-	       is_freeing_room(r);
+	return r->in[SCH_STAGE_STARTING].count || sch__is_making_room(r);
 }
 
 void sch__make_room(struct sch_review *r)
@@ -189,6 +255,8 @@ void sch__make_room(struct sch_review *r)
 		make_room_in_stage(r, trial->job, SCH_STAGE_STARTING);
 	if (r->has_acted || is_in_turn(r))
 		return;
+	if (trial_waits)
+		make_room_among_lapsed(r, trial->job);
 	if (trial_waits && (r->in[SCH_STAGE_LISTED].count > 1 || trial->job->rare->service_terms->allows_gap))
 		make_room_in_stage(r, trial->job, SCH_STAGE_LISTED);
 	if (!r->has_acted)

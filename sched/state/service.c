@@ -80,6 +80,9 @@ bool sch__replica_relies_on(const struct sch_job *j, const struct sch_node *n)
 
 	if (!replica || !replica->ready_usec || replica->lapse || replica->withdrawn_usec)
 		return false;
+	/* An agent of 0.7.0 announces a port only once, so its replicas would never return to the list. */
+	if (n->row->version && strncmp(n->row->version, "0.7.", strlen("0.7.")) == 0)
+		return false;
 	return sch__replica_runs(j) && sch__same(replica->node, n->row->name);
 }
 
@@ -102,6 +105,14 @@ void sch__service_failed_nodes(const struct sch_state *st, const struct sch_job 
 {
 	for (size_t i = 0; service && i < service->rare->service->n_failed_node; i++) {
 		const struct sch_node *n = sch__node(st, service->rare->service->failed_node[i]);
+
+		if (n)
+			mu_bits_set(nodes, n->rank);
+	}
+	for (const struct sch_job *j = NULL; service && (j = sch__replica_next(st, service->id, j));) {
+		const Mu__Replica *replica = j->rare->replica;
+		const struct sch_node *n =
+		    replica->lapse == MU_LAPSE(SILENT) ? sch__node(st, replica->node) : NULL;
 
 		if (n)
 			mu_bits_set(nodes, n->rank);

@@ -29,11 +29,11 @@ struct sch_job *sch__replica_next(const struct sch_state *st, uint32_t service, 
 bool sch__replica_runs(const struct sch_job *j);
 /* Whether J is a replica that is in the list of addresses. */
 bool sch__replica_is_listed(const struct sch_job *j);
-/* Whether J is a replica that is ready on N, listed or not, and has not been withdrawn. */
+/* Whether J is a replica that is ready on N, listed or not, and has not been withdrawn. Not under an old agent. */
 bool sch__replica_relies_on(const struct sch_job *j, const struct sch_node *n);
 /* If the job ID is a replica, sets in NODES the ranks of those on which its service has others that stay. */
 void sch__sibling_nodes(const struct sch_state *st, uint32_t id, struct mu_bits *nodes);
-/* Sets in NODES the ranks of those on which replicas of SERVICE have failed. SERVICE may be NULL. */
+/* Sets in NODES the ranks of those on which replicas of SERVICE have failed, or are silent. SERVICE may be NULL. */
 void sch__service_failed_nodes(const struct sch_state *st, const struct sch_job *service,
 			       struct mu_bits *nodes);
 

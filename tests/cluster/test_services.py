@@ -295,8 +295,55 @@ def test_service_down_is_noticed(t):
         check(words in out, "muster %s says %s", command, out)
     jobs = client(c, USER).get(MUSTER + "queue?group=true").ok()["jobs"]
     equal([each["condition"] for each in jobs], ["Down"], "the condition on the page")
+    c.run("muster", "services", "llm", "--wait", user=USER).refused("is down")
+    c.wait_text(f"slurm-{replica}.out", "--health-path: this replica is not listed")
     kill_server(replica, signal.SIGCONT)
     wait_until("the recovery", 60, lambda: service(c)["condition"] == "Ready", 0.5)
+    cancel(c, job)
+
+
+@test(sizes="ci full", prolog=False)
+def test_service_wait_and_takeover(t):
+    """--wait answers about the last change, and the owner's proxy follows the service to a coordinator."""
+    c = service_cluster(t, controllers=1, nodes=1, cpus=4)
+    for words in ("add account team", f"add user {USER},{OTHER_USER} Account=team", f"add coordinator Account=team Names={OTHER_USER}"):
+        c.run("sacctmgr", "-i", *words.split()).ok()
+    job = serve(c, "-Jllm", "--replicas=1", "-Ateam", answer_sec=0)
+
+    def wait():
+        return c.run("muster", "services", job, "--wait", timeout=120)
+
+    wait().ok()
+    proxy = start_proxy(c, 18008)
+    wait_until("an answer through the proxy", 60, lambda: Load.is_answered(18008), 0.5)
+    c.sbatch("--replace=llm", "--mem=100", "--wrap", "exit 3", user=USER)
+    wait().refused("has failed")
+    wait().refused("has failed")
+    c.run("scontrol", "update", f"JobId={job}", "Replicas=2", user=USER).ok()
+    wait().ok()
+    equal(len(ready(c)), 2, "the ready replicas after the wait")
+    script = "exec /usr/bin/python3 streaming_server.py v2 0 0"
+    c.sbatch(f"--replace={job}", "-Ateam", "--replicas=1", "--mem=100", "--trial-time=1", "--wrap", script, user=OTHER_USER)
+    wait().ok()
+    wait_until("the end of the old replicas", 60, lambda: not c.run("squeue", "-h", "-u", USER).ok().out, 0.5)
+    check("end v2" in fetch(18008), "the proxy does not reach the coordinator's replica")
+    c.run("scancel", job).ok()
+    c.wait_ended()
+    stop_proxy(proxy)
+
+
+@test(sizes="full", seconds=240, prolog=False)
+def test_service_load_lapses(t):
+    """The script reports that it is idle, and then nothing. The service does not go to sleep on that."""
+    c = service_cluster(t, controllers=1, nodes=1)
+    script = "echo load 0 >>$MUSTER_PROGRESS; exec /usr/bin/python3 streaming_server.py v1 0 0"
+    job = c.sbatch("-Jllm", "--replicas=0-1", "--scale-down-delay=80", "--mem=100", "--wrap", script, user=USER)
+    replicas = wait_ready(c, 1, "the replica")
+    time.sleep(90)
+    equal(ready(c), replicas, "the replicas after the delay")
+    c.run("srun", f"--jobid={min(replicas)}", "--overlap", "sh", "-c", "while sleep 1; do echo load 0 >>$MUSTER_PROGRESS; done",
+          user=USER, timeout=60)
+    equal(service(c)["condition"], "Idle", "the condition with a present load")
     cancel(c, job)
 
 

@@ -10,8 +10,9 @@
 #include "proto/base/map.h"
 
 #define ANY_REMOTE_PORT UINT32_MAX
+#define STATE_LISTEN "0A"
 
-enum { DESCRIPTORS_MAX = 100000, INODE_COLUMN = 9, TARGET_BYTES = 48 };
+enum { DESCRIPTORS_MAX = 100000, STATE_COLUMN = 3, INODE_COLUMN = 9, TARGET_BYTES = 48 };
 
 struct search {
 	struct mu_map unseen; /* by inode: the sockets that no process was found to have yet */
@@ -38,7 +39,12 @@ static void add_sockets(const char *table, uint32_t local_port, uint32_t remote_
 
 		while (count <= INODE_COLUMN && (column[count] = strtok_r(count ? NULL : line, " ", &rest)))
 			count++;
-		if (count <= INODE_COLUMN || port_of(column[1]) != local_port)
+		if (count <= INODE_COLUMN || !strchr(column[1], ':'))
+			continue;
+		/* The kernel lists all listeners first, so the number of connections adds no cost. */
+		if (!remote_port && strcmp(column[STATE_COLUMN], STATE_LISTEN) != 0)
+			break;
+		if (port_of(column[1]) != local_port)
 			continue;
 		if (remote_port == ANY_REMOTE_PORT ? !port_of(column[2]) : port_of(column[2]) != remote_port)
 			continue;

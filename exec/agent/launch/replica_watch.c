@@ -15,7 +15,7 @@
 enum { USEC = 1000000, MISSES_MAX = 2, CHECK_EVERY_TICKS = 2 };
 /* The least times between two log entries about one run. Going out of the list never waits. */
 enum { READY_EVERY_USEC = 3 * USEC, LOAD_EVERY_USEC = 5 * USEC, REPEAT_EVERY_USEC = 60 * USEC };
-enum { LOAD_STEP_PERCENT = 10 };
+enum { LOAD_STEP_PERCENT = 10, LOAD_LASTS_USEC = 60 * USEC };
 
 /* What the controllers are told. */
 struct news {
@@ -30,10 +30,11 @@ struct replica_watch {
 	bool is_ready; /* neither this nor LAPSE: it is not known yet */
 	Mu__ReplicaLapse lapse;
 	unsigned misses, ticks;
-	bool was_told_of_port;
+	bool was_told_of_port, was_told_of_probe;
 	int64_t withdrawn_boot_usec;
 	bool is_drained, has_load;
 	uint64_t load_milli;
+	int64_t load_boot_usec; /* when it was written */
 
 	bool is_sending;
 	struct news sent, logged;
@@ -114,8 +115,20 @@ static void check(const struct agent *a, struct agent_attempt *t, struct replica
 		note_success(w);
 }
 
+static void tell_of_probe(struct agent_attempt *t, struct replica_watch *w)
+{
+	if (w->was_told_of_probe || w->lapse != MU_LAPSE(PROBE) || !t->steps_live)
+		return;
+	w->was_told_of_probe = true;
+	agent_tell_job(t, mu_arena_printf(&t->arena,
+					  "--health-path: this replica is not listed until GET "
+					  "http://127.0.0.1:%u%s gets a status from 200 to 299; "
+					  "if the server is not just loading, check that path",
+					  w->port, t->order->spec->health_path));
+}
+
 /* False while the probe of T goes on. */
-static bool take_verdict(const struct agent_attempt *t, struct replica_watch *w)
+static bool take_verdict(struct agent_attempt *t, struct replica_watch *w)
 {
 	struct health_probe *probe = mu_map_get_u64(&probes, key_of(t));
 	enum health_verdict verdict = probe ? health_probe_verdict(probe) : HEALTH_PENDING;
@@ -126,6 +139,7 @@ static bool take_verdict(const struct agent_attempt *t, struct replica_watch *w)
 		note_success(w);
 	else
 		note_miss(w, MU_LAPSE(PROBE));
+	tell_of_probe(t, w);
 	health_probe_free(mu_map_del_u64(&probes, key_of(t)));
 	return true;
 }
@@ -188,6 +202,7 @@ void replica_watch_set_load(struct agent_attempt *t, uint64_t load_milli)
 {
 	watch_of(t)->has_load = true;
 	t->replica->load_milli = load_milli;
+	t->replica->load_boot_usec = exe_boot_usec();
 }
 
 /* ---- reports ---- */
@@ -211,12 +226,16 @@ static struct news news_of(const struct agent_attempt *t, int64_t now)
 		news.is_drained = w->is_drained && !w->logged.is_drained;
 		return news;
 	}
-	if (w->is_ready && listed_port != w->port && now >= w->ready_again_boot_usec)
+	bool has_load = w->has_load && now - w->load_boot_usec < LOAD_LASTS_USEC;
+	/* The controllers forget the load whenever they are told the port. */
+	bool withdraws_load = w->logged.has_load && !has_load;
+
+	if (w->is_ready && (listed_port != w->port || withdraws_load) && now >= w->ready_again_boot_usec)
 		news.ready_port = w->port;
 	/* The controllers may have taken it off the list for the node's silence. */
 	if (logged_port && (!w->logged.lapse || (listed_port && now >= w->lapse_again_boot_usec)))
 		news.lapse = w->lapse;
-	news.has_load = w->is_ready && w->has_load && load_differs(w) && now >= w->load_again_boot_usec &&
+	news.has_load = w->is_ready && has_load && load_differs(w) && now >= w->load_again_boot_usec &&
 			(news.ready_port || listed_port);
 	news.load_milli = w->load_milli;
 	return news;
@@ -266,6 +285,7 @@ void replica_watch_reported(struct agent_attempt *t, bool done)
 		agent_attempt_save(t, false);
 		w->ready_again_boot_usec = now + READY_EVERY_USEC;
 		w->logged.lapse = MU_LAPSE(NONE);
+		w->logged.has_load = false;
 	}
 	if (w->sent.lapse) {
 		w->logged.lapse = w->sent.lapse;

@@ -148,7 +148,9 @@ static void answer(struct ctl *c, const struct wait *w)
 	reply.code = job ? 0 : MU_EJOBID;
 	if (job) {
 		copy = *job;
-		copy.has_job_key = copy.has_job_key && ask->want_key && job->uid == req->author->uid;
+		/* The key of a service gives those of all its replicas, also under a later owner. */
+		copy.has_job_key =
+		    copy.has_job_key && ask->want_key && job->uid == req->author->uid && !job->service;
 		if (ask->want_key && !copy.has_job_key && job->job_key.len == STREAM_KEY) {
 			stream_operator_key(job->job_key.data, operator_key);
 			reply.has_operator_key = true;

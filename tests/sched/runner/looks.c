@@ -91,6 +91,14 @@ static uint32_t revision_of(const Mu__JobRow *j)
 	return j->replica ? j->replica->version : 0;
 }
 
+/* Its first four bytes. */
+static const char *key_of(struct story *s, const Mu__JobRow *j)
+{
+	if (j->job_key.len < sizeof(uint32_t))
+		return "none";
+	return mu_arena_printf(&s->arena, "%08x", mu_get_be32(j->job_key.data));
+}
+
 static const char *release_of(const Mu__JobRow *j)
 {
 	if (!j->service || !j->service->release)
@@ -162,6 +170,7 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		 {"condition", j->service ? mu_service_condition_word(j->service->condition) : "none"},
 		 {"revision", mu_arena_printf(&s->arena, "%u", revision_of(j))},
 		 {"release", release_of(j)},
+		 {"key", key_of(s, j)},
 		 {"places", mu_arena_printf(&s->arena, "%zu", j->service ? j->service->n_place : 0)},
 		 {"retries_used", mu_arena_printf(&s->arena, "%u", j->retries_used)},
 		 {"progress", relative(s, j->n_alloc ? j->alloc[j->n_alloc - 1]->progress_usec : 0)},

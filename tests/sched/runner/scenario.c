@@ -289,6 +289,7 @@ static bool registers(struct story *s, const char *name, const char *boot, char 
 	mu__node_registered__init(r);
 	mu__node_row__init(n);
 	r->inventory = n;
+	n->version = mu_arena_strdup(&s->arena, story_value(word, "version"));
 	story_node_health(s, word, r);
 	if (story_value(word, "watchdog")) {
 		SET(n, confirms_runs, true);
@@ -433,6 +434,9 @@ static bool act_submit(struct story *s, char **word)
 	if (!flag(word, "interactive"))
 		SET(e->submitted->spec, batch, 1);
 	e->submitted->token = mu_arena_strdup(&s->arena, story_value(word, "token"));
+	char *key = mu_arena_strdup(&s->arena, story_value(word, "key"));
+	if (key)
+		SET(e->submitted, job_key, ((ProtobufCBinaryData){strlen(key), (uint8_t *)key}));
 	e->submitted->filtered = filter_record(s, story_value(word, "filter"));
 	if (story_value(word, "would"))
 		return test_only(s, e, (int64_t)number(word, "would", 0));
