@@ -144,6 +144,19 @@ static void scale(struct sch_ev *ev, struct sch_job *service, const Mu__ServiceA
 	SCH_SET(state, lower_count, action->lower_count);
 }
 
+/* See sch__age_giver. */
+static void rank_pending_replicas(struct sch_ev *ev, const struct sch_job *service)
+{
+	for (struct sch_job *j = NULL; (j = sch__replica_next(ev->st, service->id, j));) {
+		if (j->state != JOB_PENDING)
+			continue;
+		uint32_t priority = sch__job_priority_again(ev->st, j, sch__spec_open(j->spec, ev->arena));
+
+		if (priority != j->priority)
+			sch__job_rank(ev, j, priority, false);
+	}
+}
+
 static void set_condition(struct sch_ev *ev, struct sch_job *service, const Mu__ServiceAction *action)
 {
 	Mu__ServiceState *state = service->rare->service;
@@ -151,6 +164,7 @@ static void set_condition(struct sch_ev *ev, struct sch_job *service, const Mu__
 	if (action->condition != state->condition || !state->condition_usec) {
 		SCH_SET(state, condition, action->condition);
 		SCH_SET(state, condition_usec, ev->now);
+		rank_pending_replicas(ev, service);
 	}
 	if (!action->mails)
 		return;

@@ -12,6 +12,7 @@
 #include "sched/record/intern.h"
 #include "sched/state/queue.h"
 #include "sched/record/state.h"
+#include "sched/state/service.h"
 #include "sched/state/work.h"
 
 #include <assert.h>
@@ -25,6 +26,9 @@ static uint64_t age_usec(const struct sch_state *st, const struct sch_job *j)
 {
 	const struct sch_policy *p = &st->accounts.policy;
 	int64_t from = p->accrue_always ? j->submit_usec : j->eligible_usec, now = st->cluster->now_usec;
+	const struct sch_job *aged = sch__age_giver(st, j);
+	if (aged != j)
+		return (uint64_t)(now - aged->submit_usec);
 	if (from && j->accrue_usec > from)
 		from = j->accrue_usec;
 	if (!from || from >= now || j->accrue_usec < 0)

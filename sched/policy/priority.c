@@ -7,6 +7,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
+#include "sched/state/service.h"
 #include "sched/record/state.h"
 #include "sched/state/cluster.h"
 #include "sched/state/work.h"
@@ -17,7 +18,8 @@ enum { RESETS_PER_EVENT = 5000 };
 static int64_t computed(const struct sch_state *st, const struct sch_job *j, const Mu__JobSpec *spec)
 {
 	struct sch_factors f;
-	uint32_t id = j->id_offset + sch__job_kin(j); /* Tasks came with their array. */
+	const struct sch_job *aged = sch__age_giver(st, j);
+	uint32_t id = aged->id_offset + sch__job_kin(aged); /* Tasks came with their array. */
 	if (!st->accounts.policy.multifactor)
 		return (id < PRIORITY_TOP ? (int64_t)PRIORITY_TOP - id : 1) + spec->site_factor - spec->nice;
 	sch__factors(st, j, sch__first_part(st, j), spec, &f);

@@ -64,6 +64,17 @@ struct sch_job *sch__replica_next(const struct sch_state *st, uint32_t service, 
 	return next && key >> 32 == service ? next : NULL;
 }
 
+const struct sch_job *sch__age_giver(const struct sch_state *st, const struct sch_job *j)
+{
+	const struct sch_job *service = sch__rare(j)->replica ? sch__service(st, j->rare->replica->service) : NULL;
+
+	if (!service || !service->rare->service->condition_usec)
+		return j;
+	Mu__ServiceCondition condition = service->rare->service->condition;
+
+	return condition == MU_CONDITION(DEGRADED) || condition == MU_CONDITION(DOWN) ? service : j;
+}
+
 bool sch__replica_runs(const struct sch_job *j)
 {
 	return j->state == JOB_RUNNING && !j->run->preempt_end_usec && !j->run->stopped;

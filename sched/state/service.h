@@ -25,6 +25,9 @@ struct sch_job *sch__service_named(const struct sch_state *st, uint32_t uid, con
 
 /* Returns the replica of SERVICE that follows AFTER, or with NULL its first one. NULL if there is no more. */
 struct sch_job *sch__replica_next(const struct sch_state *st, uint32_t service, const struct sch_job *after);
+/* The job whose age J has in the queue: its service while that is degraded or down, and otherwise J. A successor that always
+ * had that age would take the nodes that are kept for waiting jobs, at every turn. */
+const struct sch_job *sch__age_giver(const struct sch_state *st, const struct sch_job *j);
 /* Whether J runs, and is neither stopped nor being preempted. */
 bool sch__replica_runs(const struct sch_job *j);
 /* Whether J is a replica that is in the list of addresses. */
