@@ -78,7 +78,8 @@ static bool try_option(struct candidate *candidate, struct sch_queue *q,
 		return sch__serve_if_fits(c, q, &rights, job);
 	if (action == RECLAIM)
 		return sch__reclaim(c, q, &rights, job);
-	return foresee_with(candidate, q, &rights) || foresee_further_up(candidate, q, option, rights.standing);
+	return foresee_with(candidate, q, &rights) ||
+	       foresee_further_up(candidate, q, option, rights.standing);
 }
 
 /* Takes ACTION in the first partition and with the first type of GPU where that works. */
@@ -330,7 +331,8 @@ static bool take_turn(struct round *round, uint32_t queue)
 		if (result == INTERRUPTED)
 			return false;
 		if (walk->turn)
-			walk->turn->vain_visits = result == SERVED ? SCH_JUST_SERVED : walk->turn->vain_visits + 1;
+			walk->turn->vain_visits =
+			    result == SERVED ? SCH_JUST_SERVED : walk->turn->vain_visits + 1;
 		sch__walk_advance(walk);
 	}
 	if (c->decision.bytes == bytes) /* The next slice would do that again. */

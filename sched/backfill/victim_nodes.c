@@ -277,7 +277,8 @@ const struct sch_lower_jobs *sch__lower_jobs(struct sch_cycle *c, const struct s
 struct price {
 	uint64_t rank, work;
 	uint32_t node;
-	uint32_t previous; /* while it waits for more on its leaf: 1 + the index of the node before it, or 0 */
+	uint32_t
+	    previous; /* while it waits for more on its leaf: 1 + the index of the node before it, or 0 */
 };
 
 struct pricing {

@@ -12,7 +12,8 @@
 #include "sched/state/plan.h"
 
 enum {
-	IMPROVEMENT_STEPS = 16384, /* for the tries that follow the first result of each order */
+	IMPROVEMENT_EFFORT = 16384, /* for the tries that follow the first result of each order */
+	TRIAL_EFFORT = 64,
 	ITEMS_PER_STEP = 16,
 	FEW_VICTIMS = 8, /* with more, it pays to find the indispensable ones first */
 	SMALL_PART = 16, /* of a list: sorting it costs less than a pass over the whole list */
@@ -51,7 +52,8 @@ struct search {
 	struct victim_set best; /* empty until there is a result */
 	struct cost best_cost;
 	struct sch_victim **order, **trial; /* scratch */
-	uint64_t until_steps;
+	/* An estimate of its steps. The real count depends on what the cycle remembers, which must change no result. */
+	uint64_t effort, until_effort;
 };
 
 /* ---- as if they were gone ---- */
@@ -128,6 +130,7 @@ static bool suffices(struct search *s, struct victim_set set, const struct mu_bi
 	uint32_t wanted = question->who->request->least.nodes;
 	int64_t gone = 0;
 
+	s->effort += TRIAL_EFFORT + 2 * (uint64_t)wanted + set.count / ITEMS_PER_STEP;
 	find_trial_nodes(s, set, among);
 	if (may_count_nodes(s) && mu_bits_count(&s->nodes) < wanted) {
 		s->c->steps += 1 + set.count / ITEMS_PER_STEP;
@@ -232,7 +235,7 @@ static uint32_t mark_indispensable(struct search *s, struct victim_set set, cons
 {
 	uint32_t mark = ++s->list->marks, wanted = s->question->who->request->least.nodes;
 
-	if (!may_count_nodes(s) || set.count <= FEW_VICTIMS)
+	if (s->question->who_count > 1 || set.count <= FEW_VICTIMS)
 		return mark;
 	find_trial_nodes(s, set, among);
 	remove_exactly(s, set, SCH_FROM_NODES);
@@ -269,7 +272,7 @@ static void drop_needless(struct search *s, struct victim_set *set, const struct
 {
 	uint32_t needed = mark_indispensable(s, *set, among);
 
-	for (uint32_t end = set->count, size = 1; end > 0 && s->c->steps < s->until_steps;) {
+	for (uint32_t end = set->count, size = 1; end > 0 && s->effort < s->until_effort;) {
 		if (size > end)
 			size = end;
 		struct victim_set rest = {s->trial, set->count - size};
@@ -409,7 +412,7 @@ static bool try_order(struct search *s, enum sch_victim_order order, struct sch_
 
 	if (spared)
 		spared->excluded_in = attempt;
-	for (uint64_t until_steps = s->c->steps + IMPROVEMENT_STEPS; s->c->steps < until_steps;) {
+	for (uint64_t until_effort = s->effort + IMPROVEMENT_EFFORT; s->effort < until_effort;) {
 		struct victim_set set = candidates_in(s, order, attempt);
 
 		if (!reduce(s, &set, order))
@@ -429,7 +432,7 @@ static void try_each_alone(struct search *s)
 
 	for (uint32_t i = 0; i < s->best.count; i++)
 		largest = s->best.v[i]->size > largest ? s->best.v[i]->size : largest;
-	for (uint32_t i = 0; i < set.count && tries && s->c->steps < s->until_steps; i++) {
+	for (uint32_t i = 0; i < set.count && tries && s->effort < s->until_effort; i++) {
 		struct victim_set one = {&set.v[i], 1};
 
 		if (set.count - i > tries && set.v[i]->size <= largest)
@@ -442,7 +445,7 @@ static void try_each_alone(struct search *s)
 
 static void try_without_each(struct search *s)
 {
-	for (uint32_t i = s->best.count; i-- > 0 && s->c->steps < s->until_steps;) {
+	for (uint32_t i = s->best.count; i-- > 0 && s->effort < s->until_effort;) {
 		struct sch_victim *spared = s->best.v[i];
 		bool improved = false;
 
@@ -470,7 +473,7 @@ static void find_best(struct search *s)
 {
 	enum sch_victim_order order = sch__victim_order(s->c->st, s->question->scope->rights.victims);
 
-	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
+	s->until_effort = s->effort + SCH_PREEMPT_STEPS;
 	if (order == SCH_BY_WORK && s->list->count > MANY_CANDIDATES)
 		order = SCH_BY_NODE_WORK;
 	if (!try_order(s, order, NULL) || s->question->takes_any)
@@ -478,12 +481,12 @@ static void find_best(struct search *s)
 	if (order == SCH_BY_WORK) {
 		try_order(s, SCH_BY_AGE, NULL);
 		try_order(s, SCH_BY_NODE_WORK, NULL);
-		s->until_steps = s->c->steps + IMPROVEMENT_STEPS;
+		s->until_effort = s->effort + IMPROVEMENT_EFFORT;
 		try_each_alone(s);
 		try_without_each(s);
 	}
 	/* What the other victims free on other nodes may be enough, too. */
-	s->until_steps = s->c->steps + SCH_PREEMPT_STEPS;
+	s->until_effort = s->effort + SCH_PREEMPT_STEPS;
 	drop_needless(s, &s->best, &s->allowed);
 }
 
@@ -586,14 +589,14 @@ static void find_useful(struct search *s, struct victim_set *useful)
 	s->c->steps += s->list->count / ITEMS_PER_STEP;
 }
 
-/* A shortcut: a job of one node that has not fitted without victims need not look at the same nodes in each further trial. */
+/* A job of one node that has not fitted without victims need not look at the same nodes in each further trial. */
 static bool needs_node_of_victim(const struct search *s)
 {
 	const struct sch_request *request = s->question->who->request;
 	bool depends_on_other_nodes =
 	    s->question->frees_limits || request->need.blocks_guarded || request->need.near;
 
-	return may_count_nodes(s) && request->least.nodes_max == 1 && !s->gone_usec &&
+	return s->question->who_count == 1 && request->least.nodes_max == 1 && !s->gone_usec &&
 	       !depends_on_other_nodes;
 }
 
