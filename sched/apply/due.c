@@ -61,11 +61,13 @@ bool sch_wants_decide(const struct sch_state *st)
 	return st->wake_pos > seen && !sch_cycles_are_paused(st);
 }
 
-/* While jobs are completing, the places that are kept for their successors are reviewed at each full minute. */
-static int64_t kept_places_due(const struct sch_state *st)
+/* While jobs are completing, the places that are kept for their successors are reviewed at each full minute. So is a queue
+ * that the clock may open. */
+static int64_t review_due(const struct sch_state *st)
 {
 	int64_t minute = 60 * SCH_USEC;
-	return sch__keeps_places(st) && st->ending.count ? (st->cluster->now_usec / minute + 1) * minute : 0;
+	bool is_reviewed = (sch__keeps_places(st) && st->ending.count) || sch__clock_may_open_queue(st);
+	return is_reviewed ? (st->cluster->now_usec / minute + 1) * minute : 0;
 }
 
 int64_t sch_due_usec(const struct sch_state *st)
@@ -87,7 +89,7 @@ int64_t sch_due_usec(const struct sch_state *st)
 		       st->cluster->fair_due_usec,
 		       sch__plans_due(st, last_tick),
 		       first_moment(&st->keepers),
-		       kept_places_due(st),
+		       review_due(st),
 		       first_moment(&st->verdicts),
 		       sch_work_count(st) ? st->cluster->now_usec : 0,
 		       first_moment(&st->exempts)};

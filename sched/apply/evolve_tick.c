@@ -22,6 +22,7 @@
 #include "sched/state/idle_brake.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/resv_summary.h"
 #include "sched/state/topology.h"
 
 static void begin_times(struct sch_ev *ev)
@@ -75,6 +76,8 @@ int sch__evolve_tick(struct sch_ev *ev)
 		sch__power_review(ev, sch__fence_is_due(ev->st), sch__node_effects());
 	begin_times(ev);
 	review_kept_places(ev);
+	if (sch__clock_may_open_queue(ev->st))
+		sch__wake(ev->st);
 	sch__switch_waits_end(ev);
 	sch__preempt_exempts_end(ev);
 	sch__idle_rate_tick(ev);

@@ -96,3 +96,9 @@ int64_t sch__resv_due(const struct sch_state *st)
 	}
 	return first;
 }
+
+bool sch__clock_may_open_queue(const struct sch_state *st)
+{
+	return sch__since(st, SCH_LEVEL_BUILTIN_REVIEW) && !st->config.backfill && st->pending &&
+	       sch__resv_due(st);
+}

@@ -14,5 +14,8 @@ bool sch__resv_parts_may_move(const struct sch_state *st, const struct sch_resv 
 bool sch__resvs_may_need_nodes(const struct sch_state *st);
 /* When a reservation next begins or ends; 0: never. */
 int64_t sch__resv_due(const struct sch_state *st);
+/* Without backfill, a job that waits for nodes stops its queue, but only until its time limit reaches into a reservation.
+ * No event marks that moment. */
+bool sch__clock_may_open_queue(const struct sch_state *st);
 
 #endif

@@ -66,7 +66,8 @@ struct sch_job *sch__replica_next(const struct sch_state *st, uint32_t service, 
 
 const struct sch_job *sch__age_giver(const struct sch_state *st, const struct sch_job *j)
 {
-	const struct sch_job *service = sch__rare(j)->replica ? sch__service(st, j->rare->replica->service) : NULL;
+	const struct sch_job *service =
+	    sch__rare(j)->replica ? sch__service(st, j->rare->replica->service) : NULL;
 
 	if (!service || !service->rare->service->condition_usec)
 		return j;
