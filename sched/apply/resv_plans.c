@@ -26,13 +26,14 @@ static bool is_planned_inside(struct sch_ev *ev, const struct sch_job *job, cons
 /* NAMES is the job's --reservation. */
 static bool is_planned_inside_any(struct sch_ev *ev, const struct sch_job *job, const char *names)
 {
-	char *rest = mu_arena_strdup(ev->arena, names);
-
-	for (const char *name; (name = strsep(&rest, ","));) {
-		const struct sch_resv *resv = sch__resv(ev->st, name);
+	for (const char *name = names; *name; name += strspn(name, ",")) {
+		size_t len = strcspn(name, ",");
+		const struct sch_resv *resv =
+		    sch__resv(ev->st, mu_arena_printf(ev->arena, "%.*s", (int)len, name));
 
 		if (resv && is_planned_inside(ev, job, resv))
 			return true;
+		name += len;
 	}
 	return false;
 }

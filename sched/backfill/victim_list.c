@@ -541,6 +541,17 @@ static int by_key(const void *a, const void *b)
 	return 0;
 }
 
+enum sch_victim_order sch__victim_order(const struct sch_state *st, enum sch_victim_kind kind)
+{
+	if (sch__reclaims(kind))
+		return SCH_BY_WORK;
+	if (st->config.youngest_first)
+		return SCH_BY_START;
+	if (st->config.strict_order)
+		return SCH_BY_PRIORITY;
+	return SCH_BY_WORK;
+}
+
 void sch__sort_victims(struct sch_victim **v, uint32_t count, enum sch_victim_order order)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf memory = {0};

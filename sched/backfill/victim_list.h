@@ -121,6 +121,8 @@ bool sch__may_have_lower_jobs(const struct sch_state *st, const struct sch_job *
 struct sch_victim **sch__victims_sorted(struct sch_cycle *c, struct sch_victim_list *list,
 					enum sch_victim_order order);
 void sch__sort_victims(struct sch_victim **v, uint32_t count, enum sch_victim_order order);
+/* The order with which a search begins. */
+enum sch_victim_order sch__victim_order(const struct sch_state *st, enum sch_victim_kind kind);
 /* As sch__free_in_room for N now, if all that c->preemptable has were gone. */
 bool sch__free_without(const struct sch_cycle *c, const struct sch_minimum *least, const struct sch_node *n,
 		       struct sch_amounts *ret);

@@ -458,17 +458,6 @@ static void try_without_each(struct search *s)
 
 /* ---- all ways ---- */
 
-enum sch_victim_order sch__victim_order(const struct sch_state *st, enum sch_victim_kind kind)
-{
-	if (sch__reclaims(kind))
-		return SCH_BY_WORK;
-	if (st->config.youngest_first)
-		return SCH_BY_START;
-	if (st->config.strict_order)
-		return SCH_BY_PRIORITY;
-	return SCH_BY_WORK;
-}
-
 static void find_best(struct search *s)
 {
 	enum sch_victim_order order = sch__victim_order(s->c->st, s->question->scope->rights.victims);

@@ -36,8 +36,6 @@ struct sch_victim_search {
 	bool needs_jobs_elsewhere;	 /* so may any job, by the limits that it holds */
 };
 
-/* The order with which a search begins. */
-enum sch_victim_order sch__victim_order(const struct sch_state *st, enum sch_victim_kind kind);
 /* Call this in a trial. On success the victims are removed, and the last call of FITS was for them. */
 bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret);
 /* Whether V has taken nodes that were held for WHO (sched/state/held_nodes.h), and would lose at most a tenth of the time for which

@@ -53,9 +53,9 @@ struct sch_review {
 	bool has_acted;
 };
 
-#define SCH_EACH_REPLICA(replica, r, stage)                  \
-	for (struct sch_replica *replica = (r)->in[stage].v; \
-	     replica && replica < (r)->in[stage].v + (r)->in[stage].count; replica++)
+#define SCH_EACH_REPLICA(replica, r, stage)                     \
+	for (struct sch_replica * (replica) = (r)->in[stage].v; \
+	     (replica) && (replica) < (r)->in[stage].v + (r)->in[stage].count; (replica)++)
 
 static inline bool sch__waits_for_reservation_end(const struct sch_replica *replica)
 {

@@ -20,7 +20,8 @@ OPTIONS = ("-Lsolver:1", "--time-min=10", "--borrow=no", "-pmain,upper", "-puppe
            "--exclusive-user", "--no-requeue")
 LIMITS = ("GrpTRES=gres/gpu=20", "GrpTRES=mem=200000", "MaxJobs=8", "GrpTRESRunMins=cpu=9000", "MaxWall=200", "GrpTRES=node=6")
 MINIMUMS = ("MinTRESPerJob=cpu=4", "MinTRESPerJob=mem=16000")
-SETTINGS = ("PreemptType=preempt/qos PreemptMode=REQUEUE", "PreemptType=preempt/partition_prio PreemptMode=CANCEL", "PreemptType=preempt/none")
+SETTINGS = ("PreemptType=preempt/qos PreemptMode=REQUEUE", "PreemptType=preempt/partition_prio PreemptMode=CANCEL",
+            "PreemptType=preempt/none")
 ACTIVITY = ("starts", "preemptions", "cycles-compared", "reasons-compared", "decisions-after-reload")
 
 
@@ -66,7 +67,8 @@ def sweep_lines(draw):
                              for values in ((1, 2, 4, 8), (2000, 9000, 16000, 30000, 70000), (15, 40, 100, 240, 600)))
     for _ in range(draw.choice((3, 10, 30, 60))):
         limit = draw.choice(minutes)
-        yield f"try submit {' '.join(options)} -c{draw.choice(cpus)} --mem={draw.choice(memory)} -t{limit} runs={draw.randint(300, 60 * limit)}"
+        size = f"-c{draw.choice(cpus)} --mem={draw.choice(memory)} -t{limit}"
+        yield f"try submit {' '.join(options)} {size} runs={draw.randint(300, 60 * limit)}"
 
 
 def change_line(draw, nodes, step):
