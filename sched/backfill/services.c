@@ -84,8 +84,11 @@ static bool fits_in_place(void *arg, const struct sch_job *successor, const stru
 		if (predecessor->run->alloc[i].node)
 			mu_bits_set(&nodes, predecessor->run->alloc[i].node->rank);
 	mu_bits_and(&nodes, &c->st->usable);
-	return (!sch__job_has_drained_gpu(predecessor) && fits(c, &s, &p)) ||
-	       fits_elsewhere(c, s, &nodes, &p);
+	if (!sch__job_has_drained_gpu(predecessor) && fits(c, &s, &p))
+		return true;
+	/* Elsewhere, the predecessor frees only its part of the limits. Room may just have come without that. */
+	return fits_elsewhere(c, s, &nodes, &p) &&
+	       !fits_elsewhere(c, (struct search){.job = successor}, &nodes, &p);
 }
 
 static void add_action(void *arg, Mu__ServiceAction *action)
