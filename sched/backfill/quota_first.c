@@ -4,6 +4,7 @@
 #include "sched/backfill/charges.h"
 #include "sched/backfill/kept_places.h"
 #include "sched/backfill/lower_jobs.h"
+#include "sched/backfill/quota_order.h"
 #include "sched/backfill/quota_preview.h"
 #include "sched/backfill/visit.h"
 #include "sched/backfill/witness.h"
@@ -358,6 +359,26 @@ static bool serve_in_queue_order(struct sch_cycle *c, enum sch_standing_kind kin
 	return true;
 }
 
+/* False if the slice has ended first. */
+static bool serve_missing_replicas(struct sch_cycle *c)
+{
+	const struct sch_list *missing = sch__missing_replicas(c);
+
+	for (size_t i = 0; i < missing->count; i++) {
+		const struct sch_job *job = missing->v[i];
+		uint64_t budgeted = c->steps - c->setup;
+		size_t bytes = c->decision.bytes;
+
+		if (!may_have_standing(c->ledger, sch__ledger_leaf(c->ledger, job), SCH_WITHIN_OWN_QUOTA))
+			continue;
+		if (serve(c, job, SCH_WITHIN_OWN_QUOTA) == INTERRUPTED)
+			return false;
+		if (c->decision.bytes == bytes) /* The next slice would do that again. */
+			c->setup = c->steps - budgeted;
+	}
+	return true;
+}
+
 static bool is_possible(const struct sch_cycle *c, enum sch_standing_kind kind)
 {
 	if (kind == SCH_WITHIN_PARENT_QUOTA)
@@ -377,6 +398,8 @@ bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news)
 		return true;
 	/* Stops and lost nodes change what accounts have borrowed. */
 	if (c->decision.stops.count || c->decision.lost.count || sch__cycle_is_full(c))
+		return false;
+	if (!serve_missing_replicas(c))
 		return false;
 	for (enum sch_standing_kind kind = SCH_WITHIN_OWN_QUOTA; kind < SCH_BEYOND_QUOTA; kind++)
 		if (is_possible(c, kind) && !serve_in_queue_order(c, kind, &kept))

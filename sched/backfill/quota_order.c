@@ -9,6 +9,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/service.h"
 
 enum { PLACES_PER_STEP = 4 };
 
@@ -161,6 +162,41 @@ static void find_waiter(struct sch_cycle *c, const struct sch_quota_holder *leaf
 	}
 }
 
+const struct sch_list *sch__missing_replicas(struct sch_cycle *c)
+{
+	struct sch_list **list = SCH_MEMO(c, struct sch_list *, SCH_ASK_MISSING_REPLICAS, 0);
+	struct mu_map_walk walk;
+	uint64_t key = 0;
+
+	if (*list)
+		return *list;
+	*list = mu_arena_alloc(c->arena, sizeof(**list));
+	mu_map_walk_from_u64(&walk, &c->st->services, 0);
+	for (struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key));)
+		if (job->queued && !sch__rare(job)->resv_want && sch__age_giver(c->st, job) != job)
+			sch__list_add(c, *list, job);
+	return *list;
+}
+
+static void find_waiting_replica(struct sch_cycle *c, const struct sch_quota_holder *leaf,
+				 struct waiter *waiter)
+{
+	const struct sch_list *missing = sch__missing_replicas(c);
+
+	for (size_t i = 0; i < missing->count && !waiter->job; i++) {
+		const struct sch_job *job = missing->v[i];
+		const struct sch_part *part = sch__first_part(c->st, job);
+
+		if (sch__ledger_leaf(c->ledger, job) != leaf || !part ||
+		    !sch__queue_is_open(sch__queue_of(c, part)))
+			continue;
+		if (sch__cycle_plans(c, job).claims < sch__tasks_ready(c, job))
+			try_as_waiter(c, leaf, job, part, waiter);
+	}
+	if (waiter->job)
+		waiter->rank = (struct sch_rank){.tier = UINT32_MAX};
+}
+
 static const struct waiter *waiter_of(struct sch_cycle *c, const struct sch_quota_holder *leaf)
 {
 	struct waiter *waiter =
@@ -169,6 +205,7 @@ static const struct waiter *waiter_of(struct sch_cycle *c, const struct sch_quot
 	if (waiter->is_known)
 		return waiter;
 	waiter->is_known = true;
+	find_waiting_replica(c, leaf, waiter);
 	for (const struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
 		if (sch__queue_is_open(q))
 			find_waiter(c, leaf, q, waiter);

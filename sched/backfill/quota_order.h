@@ -3,7 +3,7 @@
  * A wide job fits on the homes only when enough of the account's safe jobs have ended. Smaller ones behind it could keep that from
  * ever happening. So the first pending job that the homes could hold is the *waiter*, and a job behind it gets no home that the
  * waiter will need before that job ends. It may still borrow elsewhere. This is what backfill would do on a cluster of the quota's
- * size, also for jobs without time limits (sch__plan_binds). */
+ * size, also for jobs without time limits (sch__plan_binds). The replicas that a service is missing come before that order. */
 #ifndef SCHED_BACKFILL_QUOTA_ORDER_H
 #define SCHED_BACKFILL_QUOTA_ORDER_H
 
@@ -20,6 +20,8 @@ struct sch_awaited_homes {
 	int64_t spare_share;
 };
 
+/* The queued replicas of the services that are degraded or down, those of older services first. */
+const struct sch_list *sch__missing_replicas(struct sch_cycle *c);
 /* What JOB has to leave to the waiter of LEAF if it holds homes in PART until END_USEC; NULL if nothing. A running JOB leaves
  * something only to a waiter that it has passed, or that has a higher tier. */
 const struct sch_awaited_homes *sch__awaited_homes(struct sch_cycle *c, const struct sch_quota_holder *leaf,

@@ -212,7 +212,8 @@ int sch__service_check_update(const struct sch_state *st, const struct sch_job *
 	if (!sch__rare(j)->service)
 		return 0;
 	if (!merged->has_replicas)
-		return mu_fail(err, MU_EINVAL, "Replicas needs a number from 1 to %d", MU_REPLICAS_MAX);
+		return mu_fail(err, MU_EINVAL, "Replicas needs a number from 0 to %d, or a range such as 1-8",
+			       MU_REPLICAS_MAX);
 	if (changed->name && check_name(st, j, j->who->uid, merged->name, err))
 		return MU_EINVAL;
 	if (changed->has_replicas && !changed->replicas_max) /* A count replaces a range. */
