@@ -79,6 +79,10 @@ def compare_sources(m):
         check(expected, "%s lists nothing", first)
         for source in others:
             seen = {record[key]: record for each in {source.format(name) for name in expected} for record in m.read(each, member)}
+            if source == "scontrol show job":  # Lists of the queue leave a service out.
+                services = [name for name, record in seen.items() if record["state_reason"] == "Service"]
+                equal(len(services), 1, "the services in scontrol show job")
+                del seen[services[0]]
             equal(sorted(seen), sorted(expected), "the records of %s and %s" % (source, first))
             for name, record in seen.items():
                 m.compare("%s and %s" % (source, first), record, expected[name], {path: path for path in {*record, *expected[name]}})
