@@ -179,9 +179,12 @@ void sch__charge_all_claims(struct sch_cycle *c)
 	uint64_t id = 0;
 
 	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
-	for (const struct sch_job *job; c->has_claims && (job = mu_map_walk_next_u64(&walk, &id));)
-		if (job->plan_claim)
-			sch__charge_claims(c, job);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {
+		if (!job->plan_claim)
+			continue;
+		c->has_claims = true;
+		sch__charge_claims(c, job);
+	}
 }
 
 void sch__cancel_charge(struct sch_cycle *c, const struct sch_job *job, enum sch_charge_kind kind)

@@ -26,7 +26,7 @@ struct sch_charge {
 void sch__charge_start(struct sch_cycle *c, const struct sch_placement *p, int64_t end_usec);
 /* The lowest level (sched/policy/homes.h) among the claims of JOB, also in a trial in place of one; UINT32_MAX if none is safe. */
 uint32_t sch__claimed_level(const struct sch_cycle *c, const struct sch_job *job);
-/* Call each of these once for a slice. The first also takes the nodes that such jobs keep from the available ones. */
+/* Call each of these once for a slice, apart from trials. The first also takes the nodes that such jobs keep from the available ones. */
 void sch__charge_resuming_jobs(struct sch_cycle *c);
 void sch__charge_all_claims(struct sch_cycle *c);
 /* Call this when the claims of JOB, which may be a component, may have changed. */

@@ -73,10 +73,10 @@ static bool fits_elsewhere(struct sch_cycle *c, struct search s, const struct mu
 
 /* ---- for the controller ---- */
 
-static bool fits_in_place(void *arg, const struct sch_job *successor, const struct sch_job *predecessor)
+static bool fits_without(struct sch_cycle *c, const struct sch_job *successor,
+			 const struct sch_job *predecessor)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	struct sch_cycle *c = arg;
 	struct search s = {successor, predecessor, &nodes, SCH_SEE_CLAIMS};
 	struct sch_placement p;
 
@@ -89,6 +89,21 @@ static bool fits_in_place(void *arg, const struct sch_job *successor, const stru
 	/* Elsewhere, the predecessor frees only its part of the limits. Room may just have come without that. */
 	return fits_elsewhere(c, s, &nodes, &p) &&
 	       !fits_elsewhere(c, (struct search){.job = successor}, &nodes, &p);
+}
+
+/* The cycle has not charged the claims yet, but they will come before the place. */
+static bool fits_in_place(void *arg, const struct sch_job *successor, const struct sch_job *predecessor)
+{
+	struct sch_cycle *c = arg;
+
+	(void)sch__cycle_line(c);
+	size_t trial = sch__journal_begin(&c->journal);
+
+	sch__charge_all_claims(c);
+	bool is_found = fits_without(c, successor, predecessor);
+
+	sch__journal_rollback(&c->journal, trial);
+	return is_found;
 }
 
 static void add_action(void *arg, Mu__ServiceAction *action)

@@ -156,26 +156,32 @@ static void withdraw_in_place(struct sch_review *r, const struct sch_replica *re
 	SCH_SET(action, successor, successor ? successor->id : 0);
 }
 
+static bool fits_in_place(const struct sch_review *r, const struct sch_job *successor,
+			  const struct sch_replica *predecessor)
+{
+	return r->cycle->fits_in_place(r->cycle->arg, successor, predecessor->job);
+}
+
 /* After a step of the clock, only its nodes know how long a replica has left. */
 void sch__withdraw_expired(struct sch_review *r)
 {
 	const struct sch_replica *first = r->in[SCH_STAGE_LISTED].v;
 
-	if (first && sch__run_since(first->job) >= r->st->cluster->clock_stepped_usec &&
-	    sch__has_come(r, first->leave_usec))
-		withdraw_in_place(r, first, MU_REPLICA_EXIT(TIME_LIMIT), pending_successor(r));
+	if (!first || sch__run_since(first->job) < r->st->cluster->clock_stepped_usec ||
+	    !sch__has_come(r, first->leave_usec))
+		return;
+	const struct sch_job *successor = pending_successor(r);
+
+	/* A gap is as planned only if the successor can take the place. */
+	if (successor && !fits_in_place(r, successor, first))
+		successor = NULL;
+	withdraw_in_place(r, first, MU_REPLICA_EXIT(TIME_LIMIT), successor);
 }
 
 static bool has_no_room(struct sch_review *r, const struct sch_job *job)
 {
 	return job->queued && !job->plan_claim && !job->rare->replica->got_room &&
 	       sch__has_come(r, job->eligible_usec + ROOM_WAIT_SEC * SCH_USEC);
-}
-
-static bool fits_in_place(const struct sch_review *r, const struct sch_job *successor,
-			  const struct sch_replica *predecessor)
-{
-	return r->cycle->fits_in_place(r->cycle->arg, successor, predecessor->job);
 }
 
 static void make_room_in_stage(struct sch_review *r, const struct sch_job *trial, enum sch_stage stage)

@@ -41,7 +41,7 @@ static struct count count_replicas(struct story *s, const struct services *all, 
 			count.ready_on_trial += mu_replica_is_ready(job);
 		} else if (mu_replica_is_ready(job)) {
 			count.ready++;
-		} else if (!job->replica->ready_usec &&
+		} else if (!job->replica->ready_usec && !job->preempt_usec &&
 			   (job->state == JOB_PENDING || job->state == JOB_RUNNING)) {
 			count.coming++;
 		}
