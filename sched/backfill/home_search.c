@@ -234,7 +234,8 @@ uint32_t sch__choose_on_homes(struct sch_cycle *c, const struct sch_home_search 
 	count = choose_with(&choice, &choice.spare);
 	bool is_affordable = note_picks(&choice, count);
 
-	if (!count || (count == 1 && is_affordable))
+	/* The further steps can miss a way that they would find for a larger job, so they must not refuse a witness. */
+	if (!count || (count == 1 && is_affordable) || search->rights->spare_homes == SCH_ANY_HOMES)
 		return count;
 
 	/* 3. As few of them as it needs beside its homes, if it has chosen more. */
