@@ -200,6 +200,7 @@ struct round {
 	enum sch_standing_kind kind;
 	struct sch_class_walk *walk; /* by queue */
 	uint64_t version;	     /* changes when the classes wake */
+	size_t replicas_served;	     /* of sch__missing_replicas */
 };
 
 /* Whether JOB, and so its whole class, can have the standing of ROUND in Q. */
@@ -343,6 +344,33 @@ static bool take_turn(struct round *round, uint32_t queue)
 	return true;
 }
 
+/* Serves the missing replicas that come before a job of rank NEXT. False if the slice has ended. */
+static bool serve_missing_replicas(struct round *round, struct sch_rank next)
+{
+	struct sch_cycle *c = round->c;
+
+	if (round->kind != SCH_WITHIN_OWN_QUOTA || !c->st->services.count)
+		return true;
+	for (const struct sch_list *list = sch__missing_replicas(c); round->replicas_served < list->count;
+	     round->replicas_served++) {
+		const struct sch_missing_replica *missing = list->v[round->replicas_served];
+		uint64_t budgeted = c->steps - c->setup, freed = c->freed.limits;
+		size_t bytes = c->decision.bytes;
+
+		if (sch__is_ahead(&next, &missing->rank))
+			break;
+		if (!may_have_standing(c->ledger, sch__ledger_leaf(c->ledger, missing->job), round->kind))
+			continue;
+		if (serve(c, missing->job, round->kind) == INTERRUPTED)
+			return false;
+		if (c->decision.bytes == bytes) /* The next slice would do that again. */
+			c->setup = c->steps - budgeted;
+		if (c->freed.limits != freed)
+			wake_behind(round, missing->rank);
+	}
+	return true;
+}
+
 /* The jobs that are left in KEPT take their turns, too. False if the slice has ended first. */
 static bool serve_in_queue_order(struct sch_cycle *c, enum sch_standing_kind kind,
 				 struct sch_kept_places *kept)
@@ -351,31 +379,16 @@ static bool serve_in_queue_order(struct sch_cycle *c, enum sch_standing_kind kin
 
 	round_open(&round);
 	for (uint32_t queue; (queue = next_queue(&round)) != UINT32_MAX;) {
+		if (!serve_missing_replicas(&round, rank_of_head(&round, queue)))
+			return false;
+		queue = next_queue(&round); /* A class may have woken. */
 		sch__keep_places(c, kept, round.walk[queue].head_key);
 		if (!take_turn(&round, queue))
 			return false;
 	}
+	if (!serve_missing_replicas(&round, (struct sch_rank){.key = UINT64_MAX}))
+		return false;
 	sch__keep_places(c, kept, UINT64_MAX);
-	return true;
-}
-
-/* False if the slice has ended first. */
-static bool serve_missing_replicas(struct sch_cycle *c)
-{
-	const struct sch_list *missing = sch__missing_replicas(c);
-
-	for (size_t i = 0; i < missing->count; i++) {
-		const struct sch_job *job = missing->v[i];
-		uint64_t budgeted = c->steps - c->setup;
-		size_t bytes = c->decision.bytes;
-
-		if (!may_have_standing(c->ledger, sch__ledger_leaf(c->ledger, job), SCH_WITHIN_OWN_QUOTA))
-			continue;
-		if (serve(c, job, SCH_WITHIN_OWN_QUOTA) == INTERRUPTED)
-			return false;
-		if (c->decision.bytes == bytes) /* The next slice would do that again. */
-			c->setup = c->steps - budgeted;
-	}
 	return true;
 }
 
@@ -398,8 +411,6 @@ bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news)
 		return true;
 	/* Stops and lost nodes change what accounts have borrowed. */
 	if (c->decision.stops.count || c->decision.lost.count || sch__cycle_is_full(c))
-		return false;
-	if (!serve_missing_replicas(c))
 		return false;
 	for (enum sch_standing_kind kind = SCH_WITHIN_OWN_QUOTA; kind < SCH_BEYOND_QUOTA; kind++)
 		if (is_possible(c, kind) && !serve_in_queue_order(c, kind, &kept))

@@ -8,6 +8,7 @@
 #include "sched/backfill/home_nodes.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
+#include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 #include "sched/state/service.h"
 
@@ -162,39 +163,67 @@ static void find_waiter(struct sch_cycle *c, const struct sch_quota_holder *leaf
 	}
 }
 
+static int by_rank(const void *a, const void *b)
+{
+	const struct sch_missing_replica *const *first = a, *const *second = b, *x = *first, *y = *second;
+
+	if (sch__is_ahead(&x->rank, &y->rank))
+		return -1;
+	if (sch__is_ahead(&y->rank, &x->rank))
+		return 1;
+	uint64_t x_key = sch__service_key(x->job->rare->replica->service, x->job->id);
+
+	return x_key < sch__service_key(y->job->rare->replica->service, y->job->id) ? -1 : 1;
+}
+
+static void add_if_missing(struct sch_cycle *c, const struct sch_job *job, struct sch_list *list)
+{
+	if (!job->queued || sch__rare(job)->resv_want || sch__age_giver(c->st, job) == job)
+		return;
+	struct sch_missing_replica missing = {job, .part = sch__first_part(c->st, job)};
+
+	if (!missing.part || !sch__queue_is_open(sch__queue_of(c, missing.part)))
+		return;
+	missing.rank.tier = sch__queue_of(c, missing.part)->tier;
+	missing.rank.key = sch__first_key_of_rank(c->st, job);
+	sch__list_add(c, list, mu_arena_dup(c->arena, &missing, sizeof missing));
+}
+
 const struct sch_list *sch__missing_replicas(struct sch_cycle *c)
 {
-	struct sch_list **list = SCH_MEMO(c, struct sch_list *, SCH_ASK_MISSING_REPLICAS, 0);
+	struct sch_list **known = SCH_MEMO(c, struct sch_list *, SCH_ASK_MISSING_REPLICAS, 0);
 	struct mu_map_walk walk;
 	uint64_t key = 0;
 
-	if (*list)
-		return *list;
-	*list = mu_arena_alloc(c->arena, sizeof(**list));
+	if (*known)
+		return *known;
+	struct sch_list *list = mu_arena_alloc(c->arena, sizeof(*list));
+
 	mu_map_walk_from_u64(&walk, &c->st->services, 0);
-	for (struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key));)
-		if (job->queued && !sch__rare(job)->resv_want && sch__age_giver(c->st, job) != job)
-			sch__list_add(c, *list, job);
-	return *list;
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key));)
+		add_if_missing(c, job, list);
+	if (list->count)
+		qsort(list->v, list->count, sizeof(void *), by_rank);
+	*known = list;
+	return list;
 }
 
 static void find_waiting_replica(struct sch_cycle *c, const struct sch_quota_holder *leaf,
 				 struct waiter *waiter)
 {
-	const struct sch_list *missing = sch__missing_replicas(c);
+	const struct sch_list *list = sch__missing_replicas(c);
 
-	for (size_t i = 0; i < missing->count && !waiter->job; i++) {
-		const struct sch_job *job = missing->v[i];
-		const struct sch_part *part = sch__first_part(c->st, job);
+	for (size_t i = 0; i < list->count && !waiter->job; i++) {
+		const struct sch_missing_replica *missing = list->v[i];
+		const struct sch_job *job = missing->job;
 
-		if (sch__ledger_leaf(c->ledger, job) != leaf || !part ||
-		    !sch__queue_is_open(sch__queue_of(c, part)))
+		if (sch__ledger_leaf(c->ledger, job) != leaf ||
+		    sch__cycle_plans(c, job).claims >= sch__tasks_ready(c, job))
 			continue;
-		if (sch__cycle_plans(c, job).claims < sch__tasks_ready(c, job))
-			try_as_waiter(c, leaf, job, part, waiter);
+		try_as_waiter(c, leaf, job, missing->part, waiter);
+		if (waiter->job)
+			waiter->rank = missing->rank;
 	}
-	if (waiter->job)
-		waiter->rank = (struct sch_rank){.tier = UINT32_MAX};
 }
 
 static const struct waiter *waiter_of(struct sch_cycle *c, const struct sch_quota_holder *leaf)

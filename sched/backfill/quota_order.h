@@ -3,7 +3,9 @@
  * A wide job fits on the homes only when enough of the account's safe jobs have ended. Smaller ones behind it could keep that from
  * ever happening. So the first pending job that the homes could hold is the *waiter*, and a job behind it gets no home that the
  * waiter will need before that job ends. It may still borrow elsewhere. This is what backfill would do on a cluster of the quota's
- * size, also for jobs without time limits (sch__plan_binds). The replicas that a service is missing come before that order. */
+ * size, also for jobs without time limits (sch__plan_binds).
+ *
+ * The replicas that a service is missing come before all jobs of their tier, except those that might preempt them. */
 #ifndef SCHED_BACKFILL_QUOTA_ORDER_H
 #define SCHED_BACKFILL_QUOTA_ORDER_H
 
@@ -20,7 +22,13 @@ struct sch_awaited_homes {
 	int64_t spare_share;
 };
 
-/* The queued replicas of the services that are degraded or down, those of older services first. */
+/* A queued replica of a service that is degraded or down. */
+struct sch_missing_replica {
+	const struct sch_job *job;
+	const struct sch_part *part;
+	struct sch_rank rank; /* for its account's homes */
+};
+/* All of those, by their ranks, and then by the age of their services. */
 const struct sch_list *sch__missing_replicas(struct sch_cycle *c);
 /* What JOB has to leave to the waiter of LEAF if it holds homes in PART until END_USEC; NULL if nothing. A running JOB leaves
  * something only to a waiter that it has passed, or that has a higher tier. */
