@@ -146,7 +146,8 @@ void sch__drop_borrowing_claims(struct sch_cycle *c, const struct sch_placement 
 				continue;
 			const struct sch_job *job = sch__job(c->st, plan->group);
 
-			if (job && plan->from_usec < p->tenant.end_usec)
+			/* The claim for a service's place is in no row, and ends with the slice. */
+			if (job && job->queued && plan->from_usec < p->tenant.end_usec)
 				sch__drop_plans(c, sch__queue_of(c, sch__cycle_plans(c, job).part), job);
 		}
 }

@@ -167,8 +167,6 @@ static bool occupy(struct sch_cycle *c, const struct place *place, const struct 
 		sch__start(c, &first, 1);
 		return true;
 	}
-	if (s.job && s.job->plan_claim)
-		return true;
 	if (!s.job) {
 		struct sch_job *next = mu_arena_dup(c->arena, place->service, sizeof *next);
 

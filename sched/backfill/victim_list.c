@@ -358,9 +358,12 @@ bool sch__may_take(const struct sch_cycle *c, const struct sch_rights *rights, c
 		return true;
 	bool is_teammate = sch__ledger_leaf(c->ledger, v->job) == taker;
 
-	if (is_teammate && !v->reclaims) /* PreemptType acts freely within an account. */
+	/* A safe job that was requeued for a borrower would reclaim from it, and so on without end. */
+	if (!rights->homes && sch__is_safe_from(c->ledger->homes, v->job, NULL))
+		return is_teammate && !v->reclaims && v->how == SCH_PREEMPT_SUSPEND;
+	if (is_teammate && !v->reclaims)
 		return true;
-	if (sch__is_safe_from(c->ledger->homes, v->job, rights->takes_held_nodes ? NULL : taker))
+	if (sch__is_safe_from(c->ledger->homes, v->job, taker))
 		return false;
 	if (rights->homes || !c->ledger->has_shares)
 		return true;

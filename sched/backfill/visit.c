@@ -212,8 +212,11 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 	if (v->picks && request->need.near && !sch__cpus_are_near(c, &request->need, v->picks))
 		v->picks = 0;
 	if (v->picks && v->frees_limits &&
-	    sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_OVER_LIMIT)
-		v->picks = 0;
+	    sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_OVER_LIMIT) {
+		/* A witness may have chosen more homes than the quota fills, where a real job would search on. */
+		if (v->scope->rights.spare_homes != SCH_ANY_HOMES || !sch__is_quota_reason(v->p.reason))
+			v->picks = 0;
+	}
 	sch__journal_rollback(&c->journal, trial);
 	for (uint32_t i = 0; i < v->picks; i++)
 		mu_bits_set(ret_used, c->pick[i].node->rank);

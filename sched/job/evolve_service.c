@@ -67,6 +67,15 @@ static void give_key(const struct sch_state *st, const struct sch_job *service, 
 	memcpy(replica->job_key, sch__since(st, SCH_LEVEL_SERVICE_OBJECTS) ? key.b : service->job_key, len);
 }
 
+/* Like a requeued job, the successor of such a replica waits a little. It might otherwise start and be preempted without end. */
+static bool has_preempted_starter(const struct sch_state *st, const struct sch_job *service)
+{
+	for (const struct sch_job *j = NULL; (j = sch__replica_next(st, service->id, j));)
+		if (j->run && j->run->preempt_end_usec && !j->rare->replica->ready_usec)
+			return true;
+	return false;
+}
+
 static int submit_replica(struct sch_ev *ev, const struct sch_job *service, struct mu_err *err)
 {
 	Mu__JobSpec *spec = sch__spec_open(service->spec, ev->arena);
@@ -78,6 +87,8 @@ static int submit_replica(struct sch_ev *ev, const struct sch_job *service, stru
 	spec->dependency = NULL;
 	SCH_SET(spec, replicas, 0);
 	SCH_SET(spec, begin_usec, 0);
+	if (sch__since(ev->st, SCH_LEVEL_SERVICE_OBJECTS) && has_preempted_starter(ev->st, service))
+		SCH_SET(spec, begin_usec, ev->now + MU_SERVICE_RETRY_SEC * SCH_USEC);
 	SCH_SET(spec, hold, false);
 	SCH_SET(spec, priority, 0);
 	if (sch__resolve_update(ev, &(struct sch_update){.job = service, .merged = spec}, &want, err) ||

@@ -5,7 +5,11 @@
 #include "sched/state/account.h"
 #include "tests/site/checks/check.h"
 
+enum { PREEMPTIONS_OF_PAIR_MAX = 8 };
+
 struct claims {
+	struct mu_map pairs; /* how often a job has been ended for another, by both IDs */
+	struct mu_arena counts;
 	struct mu_map
 	    claimants; /* the IDs of the jobs that had a claim at the last rest; the values mean nothing */
 	bool is_disturbed; /* since then */
@@ -31,6 +35,20 @@ static bool outranks(const struct sch_state *st, const Mu__JobRow *by, const Mu_
 	       highest_tier(st, by->spec) > sch__part(st, victim->partition)->row->conf->priority_tier;
 }
 
+/* Two jobs that keep ending each other never finish. The tasks of an array share an ID. */
+static void count_pair(struct story *s, struct claims *claims, const Mu__JobRow *victim, const Mu__JobRow *by)
+{
+	uint64_t key = (uint64_t)victim->id << 32 | by->id;
+	uint32_t *count = mu_map_get_u64(&claims->pairs, key);
+
+	if (!count) {
+		count = mu_arena_alloc(&claims->counts, sizeof *count);
+		mu_map_put_u64(&claims->pairs, key, count);
+	}
+	if (++*count > PREEMPTIONS_OF_PAIR_MAX && !by->array_job)
+		check_fail(s, "job %u is preempted for job %u again and again", victim->id, by->id);
+}
+
 static void before(struct story *s, void *self, const struct check_entry *entry)
 {
 	const Mu__Event *event = entry->event;
@@ -48,6 +66,7 @@ static void before(struct story *s, void *self, const struct check_entry *entry)
 		const Mu__JobRow *victim = sch_job(s->h.st, order->job), *by = sch_job(s->h.st, order->by);
 
 		check_count(s, order->reclaims ? "reclaims" : "victims", 1);
+		count_pair(s, claims, victim, by);
 		if (!order->reclaims && !by->het_job && !victim->het_job && !outranks(s->h.st, by, victim))
 			check_fail(s, "job %u is preempted for job %u, which does not outrank it", victim->id,
 				   by->id);
@@ -84,7 +103,11 @@ static void at_rest(struct story *s, void *self)
 
 static void close_claims(void *self)
 {
-	mu_map_clear(&((struct claims *)self)->claimants);
+	struct claims *claims = self;
+
+	mu_map_clear(&claims->claimants);
+	mu_map_clear(&claims->pairs);
+	mu_arena_free(&claims->counts);
 }
 
 const struct check claims_check = {.state_bytes = sizeof(struct claims),
