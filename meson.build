@@ -3,7 +3,7 @@ project('muster', 'c',
   version: '0.8.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0',
-  default_options: ['c_std=gnu11', 'warning_level=2', 'b_ndebug=false', 'b_pie=true', 'buildtype=debugoptimized', 'werror=false'])
+  default_options: ['c_std=gnu2x', 'warning_level=2', 'b_ndebug=false', 'b_pie=true', 'buildtype=debugoptimized', 'werror=false'])
 
 add_project_arguments('-D_GNU_SOURCE', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wshadow',
   '-Wno-unused-parameter', '-Wvla', '-Werror=implicit-function-declaration', '-fno-strict-aliasing',
