@@ -1,4 +1,5 @@
 # Muster: one static library per room, each with only the dependencies its room may use.
+# gnu2x is C23, by the name that Debian 12's GCC and Meson know.
 project('muster', 'c',
   version: '0.8.0',
   license: 'Apache-2.0',

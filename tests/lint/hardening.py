@@ -16,7 +16,7 @@ FORTIFIED = "_FORTIFY_SOURCE"
 PROPERTIES = {
     "position independence": (r"Type: +DYN", "-pie", "-no-pie"),
     "RELRO": (r"GNU_RELRO", "-Wl,-z,relro", "-Wl,-z,norelro"),
-    "immediate binding": (r"\(FLAGS\) .*BIND_NOW", "-Wl,-z,now", "-Wl,-z,lazy"),
+    "immediate binding": (r"\(FLAGS_1\) .* NOW\b", "-Wl,-z,now", "-Wl,-z,lazy"),
     "a stack that is not executable": (r"GNU_STACK .* RW +0x", "-Wl,-z,noexecstack", "-Wl,-z,execstack"),
     "the stack protector": (r" __stack_chk_fail\b", "-fstack-protector-strong", "-fno-stack-protector"),
     FORTIFIED: (r" __\w*printf_chk\b", "-D_FORTIFY_SOURCE=2", "-U_FORTIFY_SOURCE"),
@@ -36,9 +36,11 @@ def readelf(path, *options):
 def missing(path):
     """The properties that the ELF file PATH lacks.
 
-    One object is enough to bring a symbol, so the flags that gcc records with the debug information of each count too."""
+    One object is enough to bring a symbol, so the flags that gcc records with the debug information of each count too.
+    The objects of libgcc are the compiler's own, and no flag of the build reaches them."""
     description = readelf(path, "--file-header", "--program-headers", "--dynamic", "--symbols")
     recorded = [line.split() for line in re.findall(r"GNU C\d+ .*", readelf(path, "--string-dump=.debug_str"))]
+    recorded = [flags for flags in recorded if "-fbuilding-libgcc" not in flags]
     lacking = []
     for name, (pattern, flag, _) in PROPERTIES.items():
         leaves_no_trace = pattern is None or (name == FORTIFIED and not re.search(ALWAYS_FORTIFIED, description))
