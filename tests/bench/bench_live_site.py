@@ -116,7 +116,8 @@ class Load:
         job = self.run(self.submissions, "sbatch", *JOB, "-A", OWNER, f"-N{self.site.nodes // 8}", f"--gpus-per-node={GPUS}",
                        "-c64", "-t", "1-0")
         while job and time.monotonic() < self.end:
-            self.owner_state = "".join(self.run(self.reads, "squeue", "-h", "-t", "all", "-j", job[0], "-o", "%T %r, start %S"))
+            # Asking for the start time would run a simulation, which can take longer than the reclaim.
+            self.owner_state = "".join(self.run(self.reads, "squeue", "-h", "-t", "all", "-j", job[0], "-o", "%T %r"))
             if self.owner_state.startswith(("RUNNING", "COMPLET")):
                 self.owner_sec = time.monotonic() - asked
                 return
