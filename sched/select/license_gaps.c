@@ -6,46 +6,63 @@
 
 #include "sched/state/licence.h"
 
-struct change {
-	int64_t at_usec;
-	int64_t count; /* negative if licenses are given back */
-};
-
 struct changes {
-	struct change *v;
+	struct sch_lic_change *v;
 	uint32_t count;
 };
 
-/* What is given back comes first. */
 static int by_time(const void *a, const void *b)
 {
-	const struct change *x = a, *y = b;
+	const struct sch_lic_change *x = a, *y = b;
 
 	if (x->at_usec != y->at_usec)
 		return x->at_usec < y->at_usec ? -1 : 1;
-	if (x->count != y->count)
-		return x->count < y->count ? -1 : 1;
-	return 0;
+	return (x->count > 0) - (y->count > 0);
+}
+
+void sch__sort_license_changes(struct sch_lic_change *changes, uint32_t count)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf memory = {0};
+
+	if (count < 2)
+		return;
+	uint32_t unordered = count - 1;
+
+	while (unordered > 0 && by_time(&changes[unordered - 1], &changes[unordered]) >= 0)
+		unordered--;
+	qsort(changes, unordered, sizeof(*changes), by_time);
+	mu_buf_add(&memory, changes, count * sizeof(*changes));
+	const struct sch_lic_change *copy = (const struct sch_lic_change *)memory.data;
+	uint32_t low = 0, high = count;
+
+	for (uint32_t i = 0; i < count; i++) {
+		if (high == unordered || (low < unordered && by_time(&copy[low], &copy[high - 1]) < 0))
+			changes[i] = copy[low++];
+		else
+			changes[i] = copy[--high];
+	}
 }
 
 /* Lists in order of time how the use of ASK will differ from the present one. */
 static void list_changes(struct sch_line *line, const struct sch_view *view, const struct sch_lic_ask *ask,
 			 struct changes *list)
 {
+	struct sch_lic_reader reader = {.ask = ask};
+
 	list->count = 0;
 	for (const struct sch_line_lic *l = line->lic; l; l = l->next, ++*line->steps) {
 		if (l->dead || (l->plan && !sch__respects(view, l->plan)))
 			continue;
-		int64_t count = sch__lic_of(l->job, ask);
+		int64_t count = sch__lic_read(&reader, l->job);
 
 		if (!count)
 			continue;
 		assert(list->count + 2 <= 2 * line->lic_count);
 		if (l->from_usec) /* Otherwise it is running, and part of the present use. */
-			list->v[list->count++] = (struct change){l->from_usec, count};
-		list->v[list->count++] = (struct change){l->until_usec, -count};
+			list->v[list->count++] = (struct sch_lic_change){l->from_usec, count};
+		list->v[list->count++] = (struct sch_lic_change){l->until_usec, -count};
 	}
-	qsort(list->v, list->count, sizeof(list->v[0]), by_time);
+	sch__sort_license_changes(list->v, list->count);
 }
 
 /* The first start from FROM_USEC on at which SPARE, less the changes, is not negative for LENGTH_USEC. */
@@ -53,7 +70,7 @@ static int64_t first_gap(const struct changes *list, int64_t spare, int64_t from
 {
 	int64_t start = from_usec;
 
-	for (const struct change *change = list->v; change < list->v + list->count; change++) {
+	for (const struct sch_lic_change *change = list->v; change < list->v + list->count; change++) {
 		if (spare < 0 && change->at_usec > start)
 			start = change->at_usec;
 		if (change->at_usec - start >= length_usec)
@@ -72,7 +89,8 @@ int64_t sch__license_gap(struct sch_line *line, const struct sch_view *view,
 
 	if (!view->licenses || !line->lic)
 		return start;
-	struct changes list = {.v = mu_arena_reserve(&arena, sizeof(struct change) * 2 * line->lic_count)};
+	struct changes list = {
+	    .v = mu_arena_reserve(&arena, sizeof(struct sch_lic_change) * 2 * line->lic_count)};
 	uint32_t asks = sch__lic_parse(view->licenses, &arena, &ask);
 
 	for (uint32_t i = 0; i < asks && start < range->before_usec; i++) {

@@ -10,4 +10,13 @@
 int64_t sch__license_gap(struct sch_line *line, const struct sch_view *view,
 			 const struct sch_start_range *range);
 
+struct sch_lic_change {
+	int64_t at_usec;
+	int64_t count; /* negative if licenses are given back */
+};
+
+/* Sorts by time, with what is given back first. A falling order at the end of CHANGES, as the running jobs have it in the
+ * timeline's list, costs only one pass. */
+void sch__sort_license_changes(struct sch_lic_change *changes, uint32_t count);
+
 #endif

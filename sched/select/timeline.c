@@ -9,6 +9,7 @@
 #include "proto/base/map_walk.h"
 #include "sched/select/gpu_select.h"
 #include "sched/select/gpu_types.h"
+#include "sched/select/license_gaps.h"
 #include "sched/select/place.h"
 #include "sched/select/reserved_use.h"
 #include "sched/select/share_timeline.h"
@@ -148,11 +149,6 @@ void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struc
 
 /* ---- licences ---- */
 
-struct sch_lic_change {
-	int64_t at_usec;
-	int64_t count; /* negative if they are given back */
-};
-
 /* A job that is completing or past its limit has its licenses until it is gone. */
 static void running_licenses(struct sch_line *line)
 {
@@ -196,24 +192,12 @@ static bool keeps_licenses(const struct lic_span *s, const struct sch_job *j)
 	return j->run && j->run->recovery.keep_until_usec > s->from && sch__plan_group(j) != s->view->group;
 }
 
-/* What is given back comes first. */
-static int by_time_of_change(const void *a, const void *b)
-{
-	const struct sch_lic_change *x = a, *y = b;
-
-	if (x->at_usec != y->at_usec)
-		return x->at_usec < y->at_usec ? -1 : 1;
-	if (x->count != y->count)
-		return x->count < y->count ? -1 : 1;
-	return 0;
-}
-
 /* The most that is in use, beginning with USED, over the first COUNT of line->lic_changes. */
 static int64_t peak_use(struct sch_line *line, uint32_t count, int64_t used)
 {
 	int64_t peak = used;
 
-	qsort(line->lic_changes, count, sizeof(line->lic_changes[0]), by_time_of_change);
+	sch__sort_license_changes(line->lic_changes, count);
 	for (uint32_t i = 0; i < count; i++) {
 		used += line->lic_changes[i].count;
 		if (used > peak)
@@ -229,6 +213,7 @@ static uint64_t lic_taken(void *arg, const struct sch_lic_ask *ask)
 	struct sch_line *line = s->line;
 	const struct sch_lic *lic = mu_map_get(&line->st->lics, ask->name, ask->len);
 	int64_t used = lic ? (int64_t)lic->used : 0;
+	struct sch_lic_reader reader = {.ask = ask};
 	uint32_t changes = 0;
 	bool rises = false;
 
@@ -240,7 +225,7 @@ static uint64_t lic_taken(void *arg, const struct sch_lic_ask *ask)
 			continue;
 		if (l->plan && (l->from_usec >= s->until || !sch__respects(s->view, l->plan)))
 			continue;
-		int64_t has = sch__lic_of(l->job, ask);
+		int64_t has = sch__lic_read(&reader, l->job);
 
 		if (!l->from_usec) /* It is running, and so it is part of lic->used. */
 			used -= has;

@@ -164,6 +164,15 @@ uint32_t sch__lic_of(const struct sch_job *j, const struct sch_lic_ask *ask)
 	return sch__rare(j)->licenses ? sch__lic_asked(sch__rare(j)->licenses->text, ask) : 0;
 }
 
+uint32_t sch__lic_read(struct sch_lic_reader *reader, const struct sch_job *j)
+{
+	if (sch__rare(j)->licenses != reader->text) {
+		reader->text = sch__rare(j)->licenses;
+		reader->count = sch__lic_of(j, reader->ask);
+	}
+	return reader->count;
+}
+
 bool sch__holds_licenses(const struct sch_state *st, const struct sch_job *j)
 {
 	return sch__lives(j) || (j->state == JOB_COMPLETING && sch__since(st, SCH_LEVEL_COMPLETING_LICENSES));

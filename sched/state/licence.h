@@ -13,6 +13,15 @@ int sch__lic_check(const struct sch_state *st, const char *text, struct mu_err *
 uint32_t sch__lic_parse(const char *text, struct mu_arena *arena,
 			struct sch_lic_ask **ret); /* names borrowed */
 uint32_t sch__lic_of(const struct sch_job *j, const struct sch_lic_ask *ask);
+
+/* For asking many jobs about one license. Most of them have the same text, which is then parsed only once. */
+struct sch_lic_reader {
+	const struct sch_lic_ask *ask;
+	const struct sch_str *text; /* of the last job */
+	uint32_t count;
+};
+uint32_t sch__lic_read(struct sch_lic_reader *reader, const struct sch_job *j);
+
 uint32_t sch__lic_asked(const char *text, const struct sch_lic_ask *ask); /* the same of a list, as written */
 /* Its processes may have them until it has completed. */
 bool sch__holds_licenses(const struct sch_state *st, const struct sch_job *j);
