@@ -44,6 +44,7 @@ enum {
 	BRIEF_SAMPLES = 11,
 	TRACE_SAMPLES = 21,
 	BLOCK_NODES = 16,
+	RESERVATIONS_MAX = 950, /* with those of the samples, a cluster can have them all */
 	ARRAY_TASKS = 50,
 	PERIOD_SEC = 300,
 	HOUR_SEC = 3600,
@@ -267,7 +268,7 @@ static Mu__Event *reservation_event(struct bench *b, char *name, char *nodes, in
 /* Four nodes for an hour, every two hours. */
 static void add_reservations(struct bench *b)
 {
-	for (uint32_t i = 0; i < b->nodes / 10; i++) {
+	for (uint32_t i = 0; i < MIN(b->nodes / 10, RESERVATIONS_MAX); i++) {
 		Mu__Event *e =
 		    reservation_event(b, mu_arena_printf(&b->arena, "r%u", i),
 				      mu_arena_printf(&b->arena, "n[%u-%u]", 10 * i + 1, 10 * i + 4),
