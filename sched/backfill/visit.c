@@ -271,6 +271,25 @@ static bool find_victims_on_homes(const struct visit *v, struct sch_victim_searc
 	       find_victims_beyond_homes(v, search, room, &nodes, ret);
 }
 
+/* An account that loses a run uses less, and so may keep more idle by its LendTRES. A borrower could then not start. */
+static bool victims_end_loan(const struct visit *v, const struct sch_scope *later,
+			     const struct sch_victims *victims)
+{
+	struct sch_cycle *c = v->c;
+	struct sch_placement p = v->p;
+
+	if (!c->ledger || !c->ledger->tree->has_limits || v->frees_limits || !victims->gone_usec)
+		return false;
+	size_t trial = sch__journal_begin(&c->journal);
+
+	for (uint32_t i = 0; i < victims->count; i++)
+		sch__remove_victim(c, victims->v[i], SCH_FROM_NODES_AND_LIMITS);
+	bool is_refused = sch__place_on_picks(c, later, &p, v->picks) == SCH_OVER_LIMIT;
+
+	sch__journal_rollback(&c->journal, trial);
+	return is_refused;
+}
+
 /* Finds victims for one more task, beside the claims that the job has, and its place without them. Takes nothing. */
 static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims *ret)
 {
@@ -304,7 +323,8 @@ static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims 
 	if (found && !v->is_trial) {
 		later.wait_usec = ret->gone_usec ? ret->gone_usec - c->now_usec : 0;
 		sch__hide_reserved(c, NULL, c->now_usec + later.wait_usec + search.length_usec);
-		v->is_refused = sch__place_on_picks(c, &later, &v->p, v->picks) != SCH_FITS;
+		v->is_refused = victims_end_loan(v, &later, ret) ||
+				sch__place_on_picks(c, &later, &v->p, v->picks) != SCH_FITS;
 	}
 	sch__journal_rollback(&c->journal, trial);
 	return found && !v->is_refused;

@@ -7,8 +7,14 @@
 
 enum { PREEMPTIONS_OF_PAIR_MAX = 8 };
 
+/* How often one job has been preempted for another. */
+struct pair {
+	uint32_t count;
+	uint32_t in_vain, attempt; /* since the preemptor last started, which was that run */
+};
+
 struct claims {
-	struct mu_map pairs; /* how often a job has been ended for another, by both IDs */
+	struct mu_map pairs; /* struct pair, by the IDs of the victim and the preemptor */
 	struct mu_arena counts;
 	struct mu_map
 	    claimants; /* the IDs of the jobs that had a claim at the last rest; the values mean nothing */
@@ -35,18 +41,32 @@ static bool outranks(const struct sch_state *st, const Mu__JobRow *by, const Mu_
 	       highest_tier(st, by->spec) > sch__part(st, victim->partition)->row->conf->priority_tier;
 }
 
-/* Two jobs that keep ending each other never finish. The tasks of an array share an ID. */
-static void count_pair(struct story *s, struct claims *claims, const Mu__JobRow *victim, const Mu__JobRow *by)
+static struct pair *pair_of(struct claims *claims, const Mu__JobRow *victim, const Mu__JobRow *by)
 {
 	uint64_t key = (uint64_t)victim->id << 32 | by->id;
-	uint32_t *count = mu_map_get_u64(&claims->pairs, key);
+	struct pair *pair = mu_map_get_u64(&claims->pairs, key);
 
-	if (!count) {
-		count = mu_arena_alloc(&claims->counts, sizeof *count);
-		mu_map_put_u64(&claims->pairs, key, count);
+	if (!pair) {
+		pair = mu_arena_alloc(&claims->counts, sizeof *pair);
+		mu_map_put_u64(&claims->pairs, key, pair);
 	}
-	if (++*count > PREEMPTIONS_OF_PAIR_MAX && !by->array_job)
-		check_fail(s, "job %u is preempted for job %u again and again", victim->id, by->id);
+	return pair;
+}
+
+/* Such jobs would never finish. The tasks of an array share an ID. */
+static void count_pair(struct story *s, struct claims *claims, const Mu__JobRow *victim, const Mu__JobRow *by)
+{
+	struct pair *pair = pair_of(claims, victim, by);
+
+	if (pair->attempt != by->attempt)
+		pair->in_vain = 0;
+	pair->attempt = by->attempt;
+	if (++pair->in_vain > PREEMPTIONS_OF_PAIR_MAX && !by->array_job)
+		check_fail(s, "job %u is preempted again and again for job %u, which does not start",
+			   victim->id, by->id);
+	if (++pair->count > PREEMPTIONS_OF_PAIR_MAX &&
+	    pair_of(claims, by, victim)->count > PREEMPTIONS_OF_PAIR_MAX)
+		check_fail(s, "jobs %u and %u keep preempting each other", victim->id, by->id);
 }
 
 static void before(struct story *s, void *self, const struct check_entry *entry)
