@@ -61,7 +61,6 @@ struct sch_config_rec {
 /* See sched/state/resv_summary.h. */
 struct sch_resv_summary {
 	bool valid;
-	bool has_licenses;
 	int64_t first_change_usec;
 	struct mu_bits chosen;	 /* by rank: nodes that are replaced if they become unusable */
 	struct mu_bits replaced; /* those of them that are also replaced if they get a job */

@@ -10,7 +10,6 @@
 #include "sched/state/account.h"
 #include "sched/state/licence.h"
 #include "sched/state/resv.h"
-#include "sched/state/resv_summary.h"
 
 /* One "name[:count]" of a list at *text, moved on; false at the end. LEN 0 or COUNT 0: does not read. */
 static bool next_word(const char **text, const char **ret_name, size_t *ret_len, uint32_t *ret_count)
@@ -199,8 +198,6 @@ static uint32_t kept(const struct sch_state *st, const struct sch_lic_ask *ask, 
 		     int64_t from, int64_t until)
 {
 	uint32_t sum = 0;
-	if (!sch__resvs_have_licenses(st))
-		return 0;
 	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
 		uint32_t has = sch__lic_asked(r->row->licenses, ask), used = 0;
 		const uint8_t *key = NULL;

@@ -41,12 +41,9 @@ static const struct sch_resv_summary *summary_of(const struct sch_state *st)
 	mu_bits_free(&summary->chosen);
 	mu_bits_free(&summary->replaced);
 	summary->first_change_usec = INT64_MAX;
-	summary->has_licenses = false;
 	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
 		if (first_change_usec(r) < summary->first_change_usec)
 			summary->first_change_usec = first_change_usec(r);
-		if (r->row->licenses && *r->row->licenses)
-			summary->has_licenses = true;
 		if (may_replace_nodes(r) || has_movable_parts(r))
 			mu_bits_or(&summary->chosen, &r->nodes);
 		if (sch__resv_flag(r, RESV_FLAG_REPLACE))
@@ -54,11 +51,6 @@ static const struct sch_resv_summary *summary_of(const struct sch_state *st)
 	}
 	summary->valid = true;
 	return summary;
-}
-
-bool sch__resvs_have_licenses(const struct sch_state *st)
-{
-	return summary_of(st)->has_licenses;
 }
 
 bool sch__resvs_may_be_due(const struct sch_state *st)

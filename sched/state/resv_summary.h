@@ -1,11 +1,11 @@
 /* sched/state/resv_summary.h: what a Tick needs to know of all reservations together, so that it looks at them one by
- * one only when one may change. It is a cache, and is computed again after a change of any reservation. */
+ * one only when one may change. It is a cache, and is computed again after a change of any reservation's times or
+ * nodes. */
 #ifndef SCHED_STATE_RESV_SUMMARY_H
 #define SCHED_STATE_RESV_SUMMARY_H
 
 #include "sched/state/resv.h"
 
-bool sch__resvs_have_licenses(const struct sch_state *st);
 /* Whether the time may have come for a reservation to begin or end. */
 bool sch__resvs_may_be_due(const struct sch_state *st);
 /* Whether R has cores or GPUs on nodes that the cluster chose, and may choose again. */
