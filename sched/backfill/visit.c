@@ -276,6 +276,7 @@ static bool victims_end_loan(const struct visit *v, const struct sch_scope *late
 			     const struct sch_victims *victims)
 {
 	struct sch_cycle *c = v->c;
+	struct sch_observer *observer = c->observer;
 	struct sch_placement p = v->p;
 
 	if (!c->ledger || !c->ledger->tree->has_limits || v->frees_limits || !victims->gone_usec)
@@ -284,8 +285,10 @@ static bool victims_end_loan(const struct visit *v, const struct sch_scope *late
 
 	for (uint32_t i = 0; i < victims->count; i++)
 		sch__remove_victim(c, victims->v[i], SCH_FROM_NODES_AND_LIMITS);
+	c->observer = NULL; /* It takes the first trial after a search for victims as the result. */
 	bool is_refused = sch__place_on_picks(c, later, &p, v->picks) == SCH_OVER_LIMIT;
 
+	c->observer = observer;
 	sch__journal_rollback(&c->journal, trial);
 	return is_refused;
 }
