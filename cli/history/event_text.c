@@ -438,6 +438,9 @@ static bool add_job_event(struct builder *b, const Mu__Event *e)
 				    (long long)e->timeouts_extended->unheard_usec / 1000000 +
 					e->timeouts_extended->held_usec / 1000000));
 		break;
+	case MU__EVENT__KIND_PREVIOUS_PROTOCOL_SET:
+		add_with(b, "set the end of", "connections without TLS", "", e->previous_protocol_set, "");
+		break;
 	case MU__EVENT__KIND_CONTROLLERS_SEEN:
 		add_with(b, "record state of", "controllers", "", e->controllers_seen, "");
 		break;

@@ -163,7 +163,6 @@ static void take(struct chorus *c, struct chorus_voice *v, struct mu_view envelo
 		hang_up(c, v, err.text);
 		return;
 	}
-	auth_session_adopt(&v->auth, (struct mu_view){reply->node_session.data, reply->node_session.len});
 	v->phase = NOTHING;
 	if (c->answer(c->arg, v, reply, clock_mono_usec() - v->asked_usec))
 		c->next(c->arg, v);

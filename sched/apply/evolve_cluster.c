@@ -937,6 +937,15 @@ static void end_compat_core_spec(struct sch_state *st)
 	sch__order_again(st);
 }
 
+int sch__evolve_previous_protocol_set(struct sch_ev *ev)
+{
+	Mu__ClusterRow *cluster = ev->st->cluster;
+
+	cluster->has_previous_protocol_until_usec = true;
+	cluster->previous_protocol_until_usec = ev->event->previous_protocol_set->until_usec;
+	return 0;
+}
+
 int sch__evolve_level_raised(struct sch_ev *ev)
 {
 	const Mu__LevelRaised *l = ev->event->level_raised;

@@ -278,24 +278,6 @@ def test_waiting_commands_leave_descriptors_for_agents(t):
 
 
 @test(sizes="ci full", prolog=False)
-def test_quota_of_credentials(t):
-    munge = Munge(t, os.path.join(t.dir, "munge"))
-    c = cluster(t, "user_credentials=4", controllers=3, settings={"AuthInfo": "socket=" + munge.socket, "AuthAltTypes": "auth/jwt"})
-    env = far(c, "far")
-    job = c.sbatch("-H", "--wrap", "true", user=USER)
-    token = {"SLURM_JWT": c.run("scontrol", "token", user=USER).ok().out.strip().split("=", 1)[1]}
-    results = [c.run("squeue", "-h", user=USER, env={**env, **(token if i % 2 else {})}) for i in range(13)]
-    # A slow answer makes a command ask two controllers, so fewer than 12 may pass.
-    check(all(done.code == 0 for done in results[:9]), "the commands did not use all three controllers")
-    results[-1].refused("quota", "user_credentials=4")
-    check(all(refusals(c, "user_credentials", name) for name in c.controllers()), "a controller was not asked")
-    for user in (OTHER, None):
-        c.run("squeue", user=user, env=env).ok()
-    c.run("scancel", job, user=USER, env=env).ok()
-    equal(c.states(job)[job][0], "CANCELLED", "the job that the user cancelled")
-
-
-@test(sizes="ci full", prolog=False)
 def test_quotas_of_tokens_and_denials(t):
     c = cluster(t, "user_tokens=1,user_denials=1", settings={"AuthAltTypes": "auth/jwt", "MessageTimeout": "2"})
     wait_until("a refusal", 60, lambda: "user_tokens=1" in c.run("scontrol", "token", user=USER).err)

@@ -189,6 +189,19 @@ const struct growth_row growth_replica_level[] = {
     {0},
 };
 
+static void end_previous_protocol(struct site *s)
+{
+	Mu__Event *event = request_new(s, MU__EVENT__KIND_PREVIOUS_PROTOCOL_SET, by_leader(s));
+
+	SET(event->previous_protocol_set, until_usec, 1);
+	site_measure(s, event);
+}
+
+const struct growth_row growth_previous_protocol_set[] = {
+    {"the end of an upgrade", end_previous_protocol, SCH_ROW_CLUSTER, FLAT, FLAT},
+    {0},
+};
+
 static void raise_level(struct site *s)
 {
 	Mu__Event *event = request_new(s, MU__EVENT__KIND_LEVEL_RAISED, by_leader(s));

@@ -165,8 +165,6 @@ bool agent_link_take(struct agent_link *l, struct mu_arena *arena, int *ret_code
 							 arena);
 			if (!*ret)
 				*ret_code = mu_fail(err, MU_EPROTO, "the controller's reply is malformed");
-			else
-				auth_session_adopt(&l->auth, (struct mu_view){(*ret)->node_session.data, (*ret)->node_session.len});
 		}
 	}
 	pthread_mutex_unlock(&l->lock);

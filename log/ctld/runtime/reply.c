@@ -43,8 +43,6 @@ static struct mu_view add_node_fields(const struct ctl *c, const struct auth_who
 	grant.origin = ctl_generation_origin(&arena);
 	grant.has_feature_version = true;
 	grant.feature_version = atomic_load(&c->feature_version);
-	grant.has_node_session = who->session_use == AUTH_SESSION_GRANTED;
-	grant.node_session = (ProtobufCBinaryData){sizeof who->session, (uint8_t *)&who->session};
 	mu_buf_add(joined, body.data, body.len);
 	mu_pb_pack(&grant.base, joined);
 	return (struct mu_view){joined->data, joined->len};

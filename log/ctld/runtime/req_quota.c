@@ -15,7 +15,6 @@ void ctl_req_quota_set_rooms(size_t connections)
 	ctl_quota_set_room(CTL_QUOTA_WAITS, places / 2);
 	ctl_quota_set_room(CTL_QUOTA_REQUESTS, places / 4);
 	ctl_quota_set_room(CTL_QUOTA_REQUEST_BYTES, REQUEST_BYTES_ROOM);
-	ctl_quota_set_room(CTL_QUOTA_CREDENTIALS, (int64_t)AUTH_SEEN_MAX / 8 * 5);
 }
 
 static bool is_waiting_command(const Mu__Request *request)
@@ -42,21 +41,6 @@ static bool hold(struct ctl *c, struct ctl_req *req, enum ctl_quota quota, int64
 	return false;
 }
 
-static void release_credential(uint64_t owner)
-{
-	ctl_quota_release(CTL_QUOTA_CREDENTIALS, owner, 1);
-}
-
-/* A credential is remembered for longer than its request lasts, so it takes over what the request holds for it. */
-static bool hold_credential(struct ctl *c, struct ctl_req *req)
-{
-	if (!hold(c, req, CTL_QUOTA_CREDENTIALS, 1))
-		return false;
-	if (auth_seen_set_owner(&req->who.mark, release_credential, req->quota.owner))
-		req->quota.held[CTL_QUOTA_CREDENTIALS] = 0;
-	return true;
-}
-
 bool ctl_req_quota_admit(struct ctl *c, struct ctl_req *req, bool is_reserved)
 {
 	bool waits = !req->who.is_node && is_waiting_command(req->request);
@@ -76,8 +60,6 @@ bool ctl_req_quota_admit(struct ctl *c, struct ctl_req *req, bool is_reserved)
 		if (!waits && !hold(c, req, CTL_QUOTA_REQUESTS, 1))
 			return false;
 		if (!hold(c, req, CTL_QUOTA_REQUEST_BYTES, (int64_t)req->raw.len))
-			return false;
-		if (req->who.is_remembered && !hold_credential(c, req))
 			return false;
 	}
 	req->quota.is_admitted = true;

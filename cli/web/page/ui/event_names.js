@@ -22,6 +22,7 @@ const TITLES = new Map(Object.entries({
   user_observed: "A user's access was checked",
   result_reported: "srun or salloc reported a result",
   service_request: "Service woken or rolled back",
+  previous_protocol_set: "The end of connections without TLS was set",
   replicas_silent: "Replicas on silent nodes withdrawn",
 }));
 
