@@ -10,7 +10,8 @@ separable = ['-ffunction-sections', '-fdata-sections']
 wire_lib = static_library('mu_wire',
   files(
     'os/clock.c', 'os/diag.c', 'os/file_user.c', 'os/line_reader.c', 'os/path_refresh.c', 'os/pidfile.c', 'os/rmtree.c', 'os/safe_open.c',
-    'net/cipher.c', 'net/metrics.c', 'net/secure.c', 'net/stream.c', 'net/stream_secure.c', 'net/wire.c', 'net/x11_link.c',
+    'net/cipher.c', 'net/metrics.c', 'net/secure.c', 'net/stream.c', 'net/stream_secure.c', 'net/tls.c', 'net/tls_library.c',
+    'net/wire.c', 'net/x11_link.c',
     'os/daemon.c', 'os/files.c', 'os/fd_limit.c', 'os/fds.c', 'os/log_queue.c', 'os/nss.c', 'os/offload.c', 'os/spawn.c', 'os/thread.c', 'os/trusted_path.c',
     'auth/auth_discover.c', 'auth/auth_rotation.c', 'auth/auth_store.c', 'auth/auth_box.c', 'auth/user_cache.c',
     'auth/auth.c', 'auth/auth_join.c', 'auth/auth_keys.c', 'auth/auth_munge.c', 'auth/auth_seen.c', 'auth/auth_session.c', 'auth/auth_token.c', 'auth/auth_user.c',

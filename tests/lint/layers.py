@@ -53,7 +53,7 @@ LAYERS = {
     "query/audit": "proto/* sched query/store",
     "log/os": "proto/base <uv.h>",
     "log/program": "proto/base log/os",
-    "log/net": "proto/base log/os <sodium> <nng/> <microhttpd.h>",
+    "log/net": "proto/base log/os <sodium> <nng/> <microhttpd.h> <gnutls/>",
     "log/auth": "proto/base log/* <sodium> <munge.h> <jansson.h>",
     "log/client": "proto/* log/* <gelf.h>",
     "log/broadcast": "proto/* log/os log/net <lz4.h>",

@@ -296,7 +296,7 @@ SCHED_SYMBOLS = {"__popcountdi2",  # the compiler's own, for processors without 
                  "__isoc23_strtol", "__isoc23_strtoul", "__isoc23_strtoll", "__isoc23_strtoull", "__isoc23_sscanf"}
 # Program: libraries that it must not load.
 PROGRAMS = {
-    "muster": ["librocksdb", "libraft", "libnng", "libhwloc", "libuv", "libjansson", "libedit", "libjwt", "libmicrohttpd"],
+    "muster": ["librocksdb", "libraft", "libnng", "libhwloc", "libuv", "libjansson", "libedit", "libjwt", "libmicrohttpd", "libgnutls"],
     "muster-shepherd": ["librocksdb", "libraft", "libnng", "libhwloc", "libuv", "libmunge", "libelf", "libresolv"],
     "muster-agent": ["librocksdb", "libraft", "libjwt", "libelf"],
     "muster-web": ["librocksdb", "libraft", "libjwt", "libelf"],
@@ -371,12 +371,19 @@ def rule_archives(top, build):
     return broken
 
 
+# The functions that may call one of HOST_ACTIONS. A dead Unix socket is unlinked at start-up, before privileges are dropped.
+HOST_ACTION_CALLERS = {"unlink": {"remove_dead_socket", "add_unix", "web_listeners_add"}, "dlopen": {"load_gnutls"}}
+
+
 def host_actions(program):
-    """The HOST_ACTIONS among a program's symbols. A dead Unix socket may be unlinked at start-up, before privileges are dropped."""
+    """The HOST_ACTIONS among a program's symbols, except those that only HOST_ACTION_CALLERS call."""
     found = set(filter(HOST_ACTIONS.fullmatch, re.findall(r"^\w+", subprocess.check_output(["nm", "-gP", program], text=True), re.M)))
     functions = subprocess.check_output(["objdump", "-d", "--no-show-raw-insn", program], text=True).split("\n\n")
-    callers = {re.search(r"<([\w.]\w*)", code)[1] for code in functions if re.search(r"<unlink@[\w.@]+>", code)} - {"unlink"}
-    return sorted(found - {"unlink"} if callers <= {"remove_dead_socket", "add_unix", "web_listeners_add"} else found)
+    for action, allowed in HOST_ACTION_CALLERS.items():
+        callers = {re.search(r"<([\w.]\w*)", code)[1] for code in functions if re.search(r"<%s@[\w.@]+>" % action, code)} - {action}
+        if callers <= allowed:
+            found.discard(action)
+    return sorted(found)
 
 
 def rule_programs(top, build):
