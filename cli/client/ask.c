@@ -458,6 +458,8 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 		turn_to_next(c);
 		if (seen->explain_wait && tries == EXPLAIN_AFTER_TRIES && (*ret)->text && !seen->no_quorum)
 			cli_say(c, "waiting: %s", (*ret)->text);
+		if (tries + 1 < c->conf.controllers && !seen->no_quorum) /* Another controller has not been asked yet. */
+			continue;
 		long pause_msec = seen->no_quorum && tries > 2 * c->conf.controllers ? NO_QUORUM_RETRY_MSEC : RETRY_MSEC;
 		nanosleep(&(struct timespec){.tv_nsec = pause_msec * 1000000L}, NULL);
 	}

@@ -426,10 +426,11 @@ static void take_poll_answer(struct agent *a)
 			diag_error("%s: %s",
 				   asked == AGENT_ASKED_REGISTER ? "registration" : "polling the controller",
 				   err.text);
+		bool is_sent_away = code == MU_ENOTREADY && !a->last_code; /* Another controller may serve at once. */
 		a->last_code = code;
 		/* An earlier registration may have been applied. The next must rest on newer orders. */
 		a->looked = a->looked && asked != AGENT_ASKED_REGISTER;
-		a->poll_again_usec = exe_boot_usec() + AGENT_RETRY_USEC;
+		a->poll_again_usec = exe_boot_usec() + (is_sent_away ? 0 : AGENT_RETRY_USEC);
 		return;
 	}
 	a->last_code = 0;

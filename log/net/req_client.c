@@ -46,6 +46,9 @@ enum {
 	PAUSE_MAX_MSEC = 500,
 	ATTEMPT_MIN_MSEC = 1000,
 	DEAD_HOST_MSEC = 6000,
+	QUICK_PATIENCE_MSEC = 7000,
+	QUICK_DEAD_HOST_MSEC = 2000,
+	FIRST_CONNECT_MSEC = 300, /* for a request's first address, if it has others */
 };
 
 enum { CONNECTED = 1, DISCONNECTED = 2, COMPLETED = 4 };
@@ -66,6 +69,7 @@ struct req_client {
 	nng_pipe pipe;
 	int fd; /* of the pipe, or -1; valid until DISCONNECTED */
 	struct sockaddr_storage peer;
+	int dead_host_msec;
 	unsigned events;
 };
 
@@ -112,13 +116,13 @@ static int find_descriptor(nng_pipe pipe, const struct sockaddr_storage *peer)
 }
 
 /* Lets the kernel notice a vanished host during a long poll. Otherwise the attempt's deadline applies. */
-static void set_keepalive(int fd)
+static void set_keepalive(int fd, int dead_host_msec)
 {
-	static const int options[][3] = {{SOL_SOCKET, SO_KEEPALIVE, 1},
-					 {IPPROTO_TCP, TCP_KEEPIDLE, 3},
-					 {IPPROTO_TCP, TCP_KEEPINTVL, 1},
-					 {IPPROTO_TCP, TCP_KEEPCNT, 3},
-					 {IPPROTO_TCP, TCP_USER_TIMEOUT, DEAD_HOST_MSEC}};
+	const int options[][3] = {{SOL_SOCKET, SO_KEEPALIVE, 1},
+				  {IPPROTO_TCP, TCP_KEEPIDLE, dead_host_msec / 2000},
+				  {IPPROTO_TCP, TCP_KEEPINTVL, 1},
+				  {IPPROTO_TCP, TCP_KEEPCNT, 3},
+				  {IPPROTO_TCP, TCP_USER_TIMEOUT, dead_host_msec}};
 
 	for (size_t i = 0; fd >= 0 && i < sizeof options / sizeof *options; i++)
 		(void)setsockopt(fd, options[i][0], options[i][1], &options[i][2], sizeof(int));
@@ -146,7 +150,7 @@ static void on_pipe_event(nng_pipe pipe, nng_pipe_ev event, void *arg)
 		if (nng_dialer_id(nng_pipe_dialer(pipe)) == nng_dialer_id(c->dialer)) {
 			c->pipe = pipe;
 			c->fd = find_descriptor(pipe, &c->peer);
-			set_keepalive(c->fd);
+			set_keepalive(c->fd, c->dead_host_msec);
 		}
 	} else if (nng_pipe_id(pipe) == nng_pipe_id(c->pipe)) {
 		c->events |= event == NNG_PIPE_EV_ADD_POST ? CONNECTED : DISCONNECTED;
@@ -235,15 +239,15 @@ static void disconnect(struct req_client *c)
 }
 
 /* Finds where ADDRESS accepts a connection and greets as a REP socket does. */
-static int probe(const char *address, int64_t deadline_usec, struct sockaddr_storage *ret_peer,
-		 struct mu_err *err)
+static int probe(const char *address, int connect_msec, int64_t deadline_usec,
+		 struct sockaddr_storage *ret_peer, struct mu_err *err)
 {
 	static const uint8_t expected[] = {0, 'S', 'P', 0, 0, 0x31, 0, 0};
 	static const uint8_t own[] = {0, 'S', 'P', 0, 0, 0x30, 0, 0};
 	uint8_t greeting[sizeof expected];
 	socklen_t size = sizeof *ret_peer;
 	struct pollfd p = {.events = POLLIN};
-	int ready, wait_msec = clock_left_msec(deadline_within(CONNECT_MSEC, deadline_usec));
+	int ready, wait_msec = clock_left_msec(deadline_within(connect_msec, deadline_usec));
 	int code = stream_connect(address, (unsigned)wait_msec, &p.fd, err);
 
 	if (code)
@@ -303,7 +307,7 @@ static int create_dialer(const struct req_client *c, const char *url, nng_dialer
 	return rv;
 }
 
-static int connect_current(struct req_client *c, int64_t deadline_usec, struct mu_err *err)
+static int connect_current(struct req_client *c, int connect_msec, int64_t deadline_usec, struct mu_err *err)
 {
 	const char *address = c->addresses[c->current];
 	struct sockaddr_storage peer = {0};
@@ -312,7 +316,7 @@ static int connect_current(struct req_client *c, int64_t deadline_usec, struct m
 	int code = c->aio ? 0 : open_socket(c, err);
 
 	if (!code)
-		code = probe(address,
+		code = probe(address, connect_msec,
 			     c->patience_msec ? deadline_within(DIAL_MSEC, deadline_usec) : deadline_usec,
 			     &peer, err);
 	if (code)
@@ -324,9 +328,12 @@ static int connect_current(struct req_client *c, int64_t deadline_usec, struct m
 	}
 	int rv = create_dialer(c, peer.ss_family == AF_UNIX ? address : url, &dialer);
 	if (!rv) {
+		bool is_quick = c->patience_msec && c->patience_msec < QUICK_PATIENCE_MSEC;
+
 		pthread_mutex_lock(&c->lock);
 		c->dialer = dialer;
 		c->peer = peer;
+		c->dead_host_msec = is_quick ? QUICK_DEAD_HOST_MSEC : DEAD_HOST_MSEC;
 		pthread_mutex_unlock(&c->lock);
 		rv = nng_dialer_set_size(dialer, NNG_OPT_RECVMAXSZ, WIRE_MAX_REPLY + REQUEST_ID_BYTES);
 	}
@@ -436,7 +443,8 @@ int req_client_request(struct req_client *c, struct mu_view request, unsigned ti
 	do {
 		int64_t attempt_usec = attempt_deadline(c, timeouts, deadline_usec);
 		bool reused = c->plain || nng_dialer_id(c->dialer) > 0;
-		int code = reused ? 0 : connect_current(c, attempt_usec, &last);
+		int connect_msec = failures == 0 && c->count > 1 ? FIRST_CONNECT_MSEC : CONNECT_MSEC;
+		int code = reused ? 0 : connect_current(c, connect_msec, attempt_usec, &last);
 
 		if (!code) {
 			code = exchange(c, request, attempt_usec, out, &last);

@@ -21,6 +21,7 @@ enum {
 	REQUEST_ID = 4,
 	CHUNK_BYTES = 1 << 20, /* a reply's buffer grows as bytes come, not as a length claims */
 	CONNECT_MSEC = 1000,   /* one address; a lost SYN is sent again after a second */
+	FIRST_CONNECT_MSEC = 300, /* for a request's first address, if it has others */
 	PAUSE_FIRST_MSEC = 50, /* between rounds over all addresses, doubled up to PAUSE_MOST_MSEC */
 	PAUSE_MOST_MSEC = 500,
 	PATIENCE_LEAST_MSEC = 1000,
@@ -40,6 +41,7 @@ struct wire_client {
 	bool served;  /* fd carried a reply already, so its breaking says little about the address */
 	uint32_t next_id;
 	unsigned patience_msec, unanswered;
+	int connect_msec; /* of this attempt */
 	bool single_round;
 };
 
@@ -132,7 +134,7 @@ static int ensure_connected(struct wire_client *c, int64_t deadline, struct mu_e
 	if (c->fd >= 0)
 		return 0;
 	int left = clock_left_msec(deadline);
-	unsigned wait = left < CONNECT_MSEC ? (unsigned)left : CONNECT_MSEC;
+	unsigned wait = (unsigned)(left < c->connect_msec ? left : c->connect_msec);
 	int code = stream_connect(c->addresses[c->at], wait, &c->fd, err);
 	if (code) {
 		c->fd = -1;
@@ -321,6 +323,8 @@ int wire_request(struct wire_client *c, struct mu_view request, unsigned timeout
 			       request.len, WIRE_MAX_TCP - REQUEST_ID);
 	for (size_t failures = 0;;) {
 		bool old = c->fd >= 0 && c->served;
+		bool is_first_of_several = failures == 0 && c->count > 1 && !c->single_round;
+		c->connect_msec = is_first_of_several ? FIRST_CONNECT_MSEC : CONNECT_MSEC;
 		int code = try_once(c, request, try_deadline(c, deadline), out, &reached, &last);
 		if (code == 0)
 			return 0;
