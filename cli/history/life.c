@@ -240,6 +240,19 @@ int life_job(struct cli *c, uint32_t job, bool json, FILE *out)
 	return 0;
 }
 
+void life_node_state(const Mu__NodeRow *node, char *out)
+{
+	static const char in_service[] = "IN_SERVICE";
+
+	mu_node_state_scontrol(node->base_state, node->flags, 0, 1, out);
+	if (node->base_state != NODE_IDLE)
+		return;
+	const char *plus = strchr(out, '+');
+	const char *state = plus ? plus + 1 : in_service;
+
+	memmove(out, state, strlen(state) + 1);
+}
+
 int life_node(struct cli *c, const char *node, bool json, FILE *out)
 {
 	Mu__Query query = MU__QUERY__INIT;
@@ -263,7 +276,7 @@ int life_node(struct cli *c, const char *node, bool json, FILE *out)
 		struct mu_buf what MU_CLEANUP(mu_buf_free) = {0};
 		if (!m->node)
 			continue;
-		mu_node_state_scontrol(m->node->base_state, m->node->flags, 0, 1, state);
+		life_node_state(m->node, state);
 		mu_buf_str(&what, state);
 		mu_gpu_drains_show(m->node, &c->arena);
 		if (m->node->reason)

@@ -8,6 +8,9 @@
 
 /* Appends what brought MOMENT about: "decided in pass 7, @120", "job_hold by root on host c1, @121". */
 void life_cause(const Mu__Moment *moment, struct mu_buf *out);
+/* The state of NODE in its history, into 128 bytes. The history does not follow allocations, so it has IN_SERVICE or
+ * only the flags where sinfo would have idle, mixed or allocated. */
+void life_node_state(const Mu__NodeRow *node, char *out);
 /* The job meant by WORD: "42", or "42_3", a task of an array. One that waits with others has their row,
  * unless it must stand ALONE. 0, or 1 with a sentence printed. */
 int life_id(struct cli *c, const char *word, bool alone, uint32_t *ret);

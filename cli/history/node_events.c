@@ -7,6 +7,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/query.h"
+#include "cli/history/life.h"
 #include "proto/schema/fields.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -159,7 +160,7 @@ void node_events_describe(const struct node_events *n, const Mu__EventRow *row, 
 
 		*change = (struct event_change){
 		    .action = "update", .object = "node", .name = node->name, .settings.arena = arena};
-		mu_node_state_scontrol(node->base_state, node->flags, 0, 1, state);
+		life_node_state(node, state);
 		settings_add(&change->settings, "State", mu_arena_strdup(arena, state));
 		settings_add(&change->settings, "Reason", node->reason);
 	}

@@ -60,7 +60,7 @@ def test_why(t):
     said = c.run("scontrol", "show", "job", long, "--history").ok().out
     check("RUNNING on n" in said and "PENDING (Priority)" in said and "submitted by root" in said, "its life reads %r", said)
     said = c.run("scontrol", "show", "node", "n2", "--history").ok().out
-    check("IDLE+DRAIN Reason=look" in said and "node_update by root" in said, "the node's life reads %r", said)
+    check(" DRAIN Reason=look" in said and "IN_SERVICE" in said and "IDLE" not in said and "node_update by root" in said, "the node's life reads %r", said)
     equal(c.run("scontrol", "show", "node", "nosuch", "--history").code, 1, "the life of a node that is not there")
     acts = [json.loads(line) for line in c.run("muster", "audit", "acts", "--who", "root", "--since", "now-1hour", "--json").ok().out.splitlines()]
     check(any(act["kind"] == "node_update" for act in acts), "the drain is not among %s", acts)
