@@ -57,7 +57,8 @@ static bool decided_names(struct mu_view body, uint32_t job, const char *node)
 
 	while (pick_next(&body, &f)) {
 		bool of_job = f.number == PB_Decided_start || f.number == PB_Decided_reason || f.number == PB_Decided_plan ||
-			      f.number == PB_Decided_stop || f.number == PB_Decided_preempt;
+			      f.number == PB_Decided_stop || f.number == PB_Decided_preempt ||
+			      f.number == PB_Decided_service || f.number == PB_Decided_idle_gpus;
 		if (f.number == PB_Decided_lost ? node && names_text(f.bytes, SUBJECT_FIELD, node)
 						: of_job && job && names_number(f.bytes, SUBJECT_FIELD, job))
 			return true;
@@ -98,7 +99,7 @@ static int fits(const struct face *e, uint32_t job, const char *node, uint32_t u
 		return decided_names(e->body, job, node)
 			   ? 2
 			   : job && (first || pick_bytes(e->body, PB_Decided_lost).len || pick_bytes(e->body, PB_Decided_preempt).len ||
-				     pick_bytes(e->body, PB_Decided_resume).len) ? 1 : -1;
+				     pick_bytes(e->body, PB_Decided_resume).len) ? 1 : 0;
 	default:
 		return 1;
 	}
