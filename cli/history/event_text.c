@@ -155,7 +155,7 @@ static void add_update(struct builder *b, const Mu__JobUpdate *m)
 {
 	struct settings *s = add_job(b, "update", m->job, m->tasks, false);
 
-	settings_add_message(s, m, "job tasks clear resolved filtered");
+	settings_add_message(s, m, "job tasks clear resolved filtered shrink");
 	add_filter_changes(s, m->filtered, 0);
 	add_cleared(s, &mu__job_spec__descriptor, m->clear, m->n_clear);
 }
@@ -304,6 +304,17 @@ static const char *verb(bool create, bool remove)
 	return create ? "create" : remove ? "delete" : "update";
 }
 
+static void add_reservation(struct builder *b, const Mu__ReservationChanged *m)
+{
+	bool clears_flags = !m->create && m->flags_clear;
+	bool denies_users = m->row && m->row->deny_users;
+	const char *skip =
+	    mu_arena_printf(b->arena, "name create remove gid set_users set_accounts set_groups%s%s",
+			    clears_flags ? "" : " flags_clear", denies_users ? "" : " deny_users");
+
+	add_with(b, verb(m->create, m->remove), "reservation", m->row ? m->row->name : NULL, m, skip);
+}
+
 static void add_configuration(struct builder *b, const Mu__ConfigSet *m)
 {
 	struct settings before = {.arena = b->arena}, after = before;
@@ -351,7 +362,8 @@ static const char *association_name(struct builder *b, const Mu__AssocPut *a)
 
 static void add_account_change(struct builder *b, const Mu__AccountsChange *c)
 {
-	const char *skip = "name create account user partition set_qos set_flags set_preempt";
+	const char *skip =
+	    "name create account user partition set_qos set_qos_delta qos_delta set_flags set_preempt";
 	const Mu__AccountsRemove *r = c->remove;
 
 	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_ACCOUNT)
@@ -550,7 +562,7 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 	case MU__EVENT__KIND_NODE_UPDATE:
 		add_with(b, "update", "node",
 			 fold_names(b, (const char **)e->node_update->node, e->node_update->n_node),
-			 e->node_update, "node set_feature");
+			 e->node_update, "node set_feature set_active set_gres by_hand");
 		break;
 	case MU__EVENT__KIND_NODES_CHANGED:
 		add_dynamic_nodes(b, e->nodes_changed);
@@ -592,10 +604,7 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 			add_account_change(b, e->accounts_changed->change[i]);
 		break;
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
-		add_with(b, verb(e->reservation_changed->create, e->reservation_changed->remove),
-			 "reservation",
-			 e->reservation_changed->row ? e->reservation_changed->row->name : NULL,
-			 e->reservation_changed, "name create remove gid set_users set_accounts set_groups");
+		add_reservation(b, e->reservation_changed);
 		break;
 	case MU__EVENT__KIND_TOKENS_REVOKED:
 		add_revocation(b, e);

@@ -54,6 +54,7 @@ static const struct {
 #include "proto/value/account_settings.def"
     {NULL, "admin", "AdminLevel"},
     {NULL, "feature", "Features"},
+    {NULL, "active_feature", "ActiveFeatures"},
     {NULL, "span_usec", "Elapsed"},
     {NULL, "nodes_more", "Nodes+"},
     {NULL, "nodes_less", "Nodes-"},
