@@ -17,6 +17,7 @@
 #include "cli/client/failure.h"
 #include "cli/client/query.h"
 #include "cli/format/model_parts.h"
+#include "proto/base/compare.h"
 #include "proto/value/quota_use.h"
 
 #define GET(name) static void get_##name(const struct cli_cell *c, struct mu_buf *out)
@@ -320,6 +321,44 @@ static int print_json(struct cli *c, const struct cli_args *args, const char *us
 	return cli_model_end(&m);
 }
 
+static Mu__ShareRow *find_account(Mu__ShareRow *const *rows, size_t count, const char *account)
+{
+	for (size_t i = 0; i < count; i++)
+		if (!is_user(rows[i]) && mu_same_text(rows[i]->account, account))
+			return rows[i];
+	return NULL;
+}
+
+/* PrivateData=usage hides an account's shares from its members, but not its quota. Appends a row for each such one. */
+static int add_private_quotas(struct cli *c, Mu__ShareRow ***rows, size_t *count, struct mu_err *err)
+{
+	Mu__QuotaUse **uses = NULL;
+	size_t use_count = 0, shown = *count;
+	int rc = cli_query_rows(c, MU__WHAT__WHAT_QUOTAS, &mu__quota_use__descriptor, (void ***)&uses, &use_count, err);
+
+	if (rc)
+		return rc;
+	Mu__ShareRow **all = mu_arena_alloc(&c->arena, (shown + use_count + 1) * sizeof *all);
+
+	for (size_t i = 0; i < shown; i++)
+		all[i] = (*rows)[i];
+	for (size_t i = 0; i < use_count; i++) {
+		if (uses[i]->has_used || !uses[i]->account)
+			continue;
+		Mu__ShareRow *row = find_account(all + shown, *count - shown, uses[i]->account);
+
+		if (!row) {
+			row = mu_arena_dup(&c->arena, &(Mu__ShareRow)MU__SHARE_ROW__INIT, sizeof *row);
+			row->account = uses[i]->account;
+			row->quota = mu_arena_alloc(&c->arena, (use_count - i) * sizeof *row->quota);
+			all[(*count)++] = row;
+		}
+		row->quota[row->n_quota++] = uses[i];
+	}
+	*rows = all;
+	return 0;
+}
+
 static int run(struct cli *c, const struct cli_args *args, bool first)
 {
 	struct cli_acct_style style = {0};
@@ -363,6 +402,10 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 		    (struct cli_acct_style){.delimiter = "|", .trail = cli_args_has(args, OPT_mgr_parsable)};
 	if (cli_model_wanted(args))
 		return print_json(c, args, users, rows, n);
+	bool only_quotas = cli_args_has(args, OPT_share_quota) && !cli_args_has(args, OPT_share_format);
+
+	if (only_quotas && add_private_quotas(c, (Mu__ShareRow ***)&rows, &n, &err))
+		return cli_failed(c, &err);
 	if (c->verbose)
 		say_asked(c, args);
 	if (!cli_args_has(args, OPT_mgr_noheader))

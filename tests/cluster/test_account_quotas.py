@@ -249,6 +249,7 @@ def test_quota_privacy(t):
           "yes|gres/gpu=1|N/A\n", "the user's own job")
     api = rest.Client(rest.serve(c), rest.token_of(c, USER))
     equal([(row["account"], row["used"]) for row in api.get(MUSTER + "quotas").ok()["quotas"]], [("own", None)], "the visible quotas")
+    equal(c.run("sshare", "--quota", "-nP", user=USER).ok().out, "own|gres/gpu=1|gres/gpu=1||||\n", "the quotas that sshare shows")
     wait_for_scripts(c)
     owner = gpu_job(c, "rival", 2)
     wait_for_field(c, owner, "State", "RUNNING")
