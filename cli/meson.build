@@ -28,7 +28,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'accounting/report_sums.c', 'accounting/step_pauses.c', 'history/exact_tail.c', 'history/idle_gpus.c', 'history/why_service.c', 'history/services.c', 'history/service_listing.c', 'history/services_command.c', 'history/interruptions.c', 'history/period.c',
     'history/suspect_stats.c', 'history/suspects.c',
     'history/audit.c', 'history/trace.c', 'queue/gpus.c',
-    'accounting/budget.c',
+    'accounting/budget.c', 'history/job_group.c', 'history/rerun.c',
     'queue/scancel.c', 'queue/sdiag.c', 'queue/sdiag_rpc.c', 'queue/squeue.c', 'queue/squeue_steps.c',
     'sacctmgr/add.c', 'sacctmgr/change.c', 'sacctmgr/cluster_events.c', 'client/reservation_assocs.c', 'sacctmgr/columns.c', 'sacctmgr/delete.c', 'sacctmgr/remaining.c', 'sacctmgr/job_edit.c',
     'sacctmgr/inventory.c', 'sacctmgr/limits.c', 'sacctmgr/modify.c', 'sacctmgr/quotas.c', 'sacctmgr/resource.c', 'sacctmgr/sacctmgr.c',

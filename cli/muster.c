@@ -44,6 +44,7 @@
 #include "cli/history/services_command.h"
 #include "cli/web_link.h"
 #include "cli/history/suspects.h"
+#include "cli/history/rerun.h"
 #include "cli/history/undo.h"
 #include "cli/history/verify.h"
 #include "cli/history/why.h"
@@ -437,6 +438,7 @@ static const struct command {
     {"why", JOBS, "explain when a job starts, and why it waits", .run = muster_why},
     {"wait", JOBS, "wait for a job state", .run = muster_wait},
     {"logs", JOBS, "print the output of a job or array, across its restarts", .run = muster_logs},
+    {"rerun", JOBS, "run the failed tasks of an array again", .run = muster_rerun},
     {"web", JOBS, "print a link that logs you in to the web page", .run = muster_web},
     {"ssh-proxy", JOBS, "connect ssh, scp or an editor to a job, as a ProxyCommand", .run = muster_ssh_proxy},
     {"forward", JOBS, "forward a port of a job, such as a notebook's, to this host", .run = muster_forward},

@@ -5,6 +5,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/query.h"
 #include "cli/format/array.h"
+#include "cli/history/job_group.h"
 #include "proto/value/array.h"
 #include "proto/value/states.h"
 
@@ -36,12 +37,6 @@ static void print_tasks(struct cli *c, uint32_t array, void *const *rows, size_t
 		(const char *)list.data, list.len > LIST_CHARS_MAX ? "..." : "");
 }
 
-static bool has_failed(const Mu__JobRow *task)
-{
-	return mu_job_state_ended(task->state) && task->state != JOB_COMPLETED &&
-	       task->state != JOB_CANCELLED;
-}
-
 int why_print_array(struct cli *c, const Mu__JobRow *job, uint32_t *ret_id, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf name = {0};
@@ -66,8 +61,8 @@ int why_print_array(struct cli *c, const Mu__JobRow *job, uint32_t *ret_id, stru
 	for (size_t i = 0; i < count; i++) {
 		const Mu__JobRow *task = ((const Mu__HistRow *)rows[i])->job;
 
-		if (task && task->array_job == job->array_job && has_failed(task) &&
-		    (!has_failed(job) || task->array_task < job->array_task))
+		if (task && task->array_job == job->array_job && job_has_failed(task) &&
+		    (!job_has_failed(job) || task->array_task < job->array_task))
 			job = task;
 	}
 	*ret_id = job->id;

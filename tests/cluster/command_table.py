@@ -180,6 +180,7 @@ ROWS = [
     change("muster backup {dir}/backup"),
     change("muster restore {dir}/none {dir}/restored --name c1"),
     change("muster fork {dir}/fork"),
+    change("muster rerun {done}"),
     change("scancel -v {job}"),
     change("scancel -v -u {owner}"),
     change("qdel {job}"),
