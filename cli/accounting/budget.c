@@ -68,6 +68,11 @@ static struct budgets list_budgets(Mu__ShareRow **rows, size_t count, struct mu_
 	return list;
 }
 
+static int64_t left_minutes(const Mu__Budget *budget)
+{
+	return MAX(budget->limit_minutes - budget->used_minutes - budget->set_aside_minutes, 0);
+}
+
 /* ---- text ---- */
 
 static const char *or_dash(const char *text)
@@ -91,11 +96,10 @@ static const char *owner_of(const Mu__Budget *budget, struct mu_arena *arena)
 
 static void print_row(struct cli *c, const Mu__Budget *budget)
 {
-	int64_t left = MAX(budget->limit_minutes - budget->used_minutes - budget->set_aside_minutes, 0);
-
 	fprintf(c->out, "%-16s %-12s %-16s %12.1f %12.1f %12.1f %-12s %s\n", or_dash(budget->account),
 		or_dash(budget->user), budget->tres, hours(budget->limit_minutes),
-		hours(budget->used_minutes), hours(left), or_dash(budget->qos), or_dash(budget->partition));
+		hours(budget->used_minutes), hours(left_minutes(budget)), or_dash(budget->qos),
+		or_dash(budget->partition));
 }
 
 static void print_notes(struct cli *c, const Mu__Budget *budget, const Mu__ShareRow *settings)
@@ -144,6 +148,7 @@ static void put_budget(struct mu_json *j, const Mu__Budget *budget)
 	json_text(j, "qos", budget->qos);
 	json_text(j, "partition", budget->partition);
 	json_number(j, "set_aside_minutes", budget->set_aside_minutes);
+	json_number(j, "left_minutes", left_minutes(budget));
 	json_bool(j, "enforced", budget->is_enforced);
 	json_array(j, "overridden_by");
 	for (size_t i = 0; i < budget->n_overridden_by; i++)

@@ -52,9 +52,23 @@ static uint64_t allocated_gpus(const Mu__AllocNode *alloc)
 
 enum chart_kind chart_outage_kind(const Mu__NodeRow *node)
 {
-	if (node->base_state == NODE_DOWN || node->base_state == NODE_UNKNOWN)
+	bool is_silent = node->base_state == NODE_UNKNOWN || node->flags & NODE_FLAG_NO_RESPOND;
+	bool saves_power =
+	    node->flags & (NODE_FLAG_POWERED_DOWN | NODE_FLAG_POWERING_DOWN | NODE_FLAG_POWERING_UP);
+
+	if (node->base_state == NODE_FUTURE)
+		return CHART_KINDS;
+	if (node->base_state == NODE_DOWN || node->flags & NODE_FLAG_INVALID_REG ||
+	    (is_silent && !saves_power))
 		return CHART_DOWN;
 	return node->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL) ? CHART_DRAINED : CHART_KINDS;
+}
+
+const char *chart_outage_name(const Mu__NodeRow *node)
+{
+	enum chart_kind kind = chart_outage_kind(node);
+
+	return kind == CHART_KINDS ? "" : kind_names[kind];
 }
 
 /* ---- rows ---- */
@@ -175,7 +189,7 @@ static void add_step(const struct chart *c, double *steps, int64_t usec, double 
 
 static double share_of(const struct chart_node *node, const struct chart_span *span)
 {
-	if (!span->job)
+	if (!span->job && !span->drain)
 		return 1;
 	if (node->gpus)
 		return (double)span->gpus / (double)node->gpus;
@@ -208,6 +222,8 @@ static void write_span(struct mu_json *j, const struct chart_span *span)
 		json_object_end(j);
 	} else {
 		json_text(j, "label", span->label);
+		if (span->drain)
+			json_number(j, "gpu", span->drain->index);
 	}
 	json_object_end(j);
 }
@@ -269,6 +285,10 @@ void chart_add_outage(struct chart *c, const char *name, const Mu__NodeRow *node
 	if (kind != CHART_KINDS)
 		chart_add(c, &(struct chart_span){kind, name, period.from_usec, period.to_usec,
 						  .label = node->reason});
+	for (size_t i = 0; kind == CHART_KINDS && i < node->n_gpu_drain; i++)
+		chart_add(c, &(struct chart_span){CHART_DRAINED, name, period.from_usec, period.to_usec,
+						  .label = node->gpu_drain[i]->reason,
+						  .drain = node->gpu_drain[i], .gpus = 1});
 }
 
 /* ---- the reply ---- */

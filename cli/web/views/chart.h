@@ -16,7 +16,8 @@ struct chart_span {
 	const char *node;
 	int64_t from_usec, to_usec; /* to_usec 0: it has no end */
 	const char *label;	    /* a reservation's name or a node's reason */
-	/* For CHART_JOB and CHART_PLANNED; other kinds take the whole node. */
+	const Mu__GpuDrain *drain;  /* for CHART_DRAINED, if it is one GPU */
+	/* For CHART_JOB and CHART_PLANNED; other spans take the whole node. */
 	const Mu__JobRow *job;
 	const Mu__AllocNode *alloc; /* which CPUs and GPUs; NULL if only the counts are known */
 	uint64_t cpus, gpus;
@@ -49,13 +50,15 @@ void chart_add(struct chart *c, const struct chart_span *span);
 void chart_add_to_nodes(struct chart *c, const char *hostlist, struct chart_span span);
 /* Adds JOB's allocation. */
 void chart_add_job(struct chart *c, const Mu__JobRow *job, int64_t to_usec);
-/* Adds a span if NODE is down or drained. */
+/* Adds a span if NODE is down or drained, and else one for each drained GPU. */
 void chart_add_outage(struct chart *c, const char *name, const Mu__NodeRow *node, struct view_period period);
 
 void chart_write(const struct chart *c, struct mu_json *j);
 
 uint64_t chart_node_gpus(const Mu__NodeRow *node);
-/* CHART_DOWN, CHART_DRAINED, or CHART_KINDS if NODE is in service. */
+/* CHART_DOWN, CHART_DRAINED, or CHART_KINDS if NODE is in service. A node that should respond and does not is down. */
 enum chart_kind chart_outage_kind(const Mu__NodeRow *node);
+/* The same as "down", "drained" or "". */
+const char *chart_outage_name(const Mu__NodeRow *node);
 
 #endif

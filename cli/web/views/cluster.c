@@ -1,7 +1,10 @@
 /* cli/web/views/cluster.c: see cluster.h. */
 #include "cli/web/views/cluster.h"
 
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
@@ -42,6 +45,22 @@ static int find_history_start(struct web_request *r, int64_t *ret_usec)
 	return 0;
 }
 
+/* The zone in which this server writes times, such as Europe/Berlin; NULL if it is not known by name. */
+static const char *zone_name(struct mu_arena *arena)
+{
+	static const char folder[] = "/zoneinfo/";
+	const char *zone = getenv("TZ");
+	char path[PATH_MAX] = {0};
+
+	if (zone)
+		zone += strspn(zone, ":");
+	else if (readlink("/etc/localtime", path, sizeof path - 1) > 0)
+		zone = mu_arena_strdup(arena, path);
+	const char *below = zone ? strstr(zone, folder) : NULL;
+
+	return below ? below + strlen(folder) : zone;
+}
+
 int view_cluster(struct web_request *r)
 {
 	const Mu__ClusterRow *cluster = NULL;
@@ -58,6 +77,7 @@ int view_cluster(struct web_request *r)
 	json_bool(&j, "generated",
 		  cluster->cluster_id.len == strlen(simulated_id) &&
 		      memcmp(cluster->cluster_id.data, simulated_id, strlen(simulated_id)) == 0);
+	json_text(&j, "time_zone", zone_name(&r->arena));
 	view_json_time(&j, "history_start_usec", start_usec);
 	return 0;
 }
@@ -86,6 +106,7 @@ int view_controllers(struct web_request *r)
 
 	request.ask_case = MU__REQUEST__ASK_PING;
 	request.ping = &ask;
+	r->cli.age_told = false; /* Only the answers from here on count. */
 	if (cli_ask_done(&r->cli, &request, &reply, &r->err) || read_cluster(r, &cluster) || !cluster)
 		return r->err.code;
 	if (reply->answer_case != MU__REPLY__ANSWER_PING)
@@ -93,6 +114,7 @@ int view_controllers(struct web_request *r)
 	const Mu__PingReply *ping = reply->ping;
 	struct mu_json j = view_reply(r);
 	json_bool(&j, "has_leader", ping->leader != 0);
+	json_bool(&j, "confirmed", ping->leader && !r->cli.age_told);
 	const char *problem = ping->quorum && ping->quorum->lost ? cli_quorum_text(&r->cli, ping->quorum)
 								 : cli_faults_text(&r->cli, ping);
 	json_text(&j, "problem", problem ? problem : cli_takeover_warning(&r->cli, ping));

@@ -6,7 +6,9 @@
 #include "cli/client/ask.h"
 #include "cli/format/column.h"
 #include "cli/history/life.h"
+#include "cli/history/rerun.h"
 #include "cli/history/runs.h"
+#include "cli/web/views/chart.h"
 #include "cli/web/views/common.h"
 #include "cli/web/views/job_json.h"
 #include "cli/web/views/nodes.h"
@@ -43,8 +45,9 @@ static void write_description(struct mu_json *j, const Mu__Moment *m)
 		Mu__NodeRow node = *m->node;
 
 		mu_gpu_drains_show(&node, &arena);
-		mu_node_state_scontrol(m->node->base_state, m->node->flags, 0, 1, state);
+		life_node_state(m->node, state);
 		json_text(j, "state", state);
+		json_text(j, "outage", chart_outage_name(m->node));
 		json_text(j, "detail", node.reason);
 	} else {
 		json_text(j, "state", mu_job_state_long(m->job->state));
@@ -136,6 +139,11 @@ int view_job(struct web_request *r)
 
 	if (!job || run_fetch_whole(&r->cli, job, &whole, &r->err))
 		return r->err.code;
+	MU_CLEANUP(array_result_done) struct array_result array = {0};
+
+	if (job->array_job && web_query_flag(r, "group") &&
+	    array_result_read(&r->cli, job->array_job, &array, &r->err))
+		return r->err.code;
 	Mu__JobRow present = *job;
 	present.start_usec = whole.job.start_usec;
 	uint32_t id = job->id;
@@ -158,7 +166,11 @@ int view_job(struct web_request *r)
 	json_object(&j, "job");
 	view_job_summary(&j, &present, r->cli.now_usec);
 	view_gpu_use_json(&j, &use, id, NULL);
+	if (array.id)
+		view_job_group(&j, &array.group, 0, job);
 	json_object_end(&j);
+	if (array.rerun)
+		json_number(&j, "rerun_as", array.rerun);
 	if (running)
 		view_job_deadline(&j, running, r->cli.now_usec);
 	json_text(&j, "qos", job->qos);

@@ -8,8 +8,11 @@
 #include "cli/format/column.h"
 #include "cli/format/job_value.h"
 #include "cli/web/views/common.h"
+#include "proto/value/array.h"
 #include "proto/value/service.h"
 #include "proto/value/states.h"
+
+enum { FAILED_LISTED = 5 };
 
 const char view_job_label_fields[] =
     "user account special_exit stopped nodes_min node_count ntasks spec.name spec.gres spec.gres_job "
@@ -41,6 +44,45 @@ uint64_t view_job_tasks(const Mu__JobRow *job)
 
 	cli_job_each(job, count_task, &count);
 	return count;
+}
+
+uint64_t view_array_size(const Mu__JobRow *job)
+{
+	struct mu_tasks tasks;
+
+	if (!cli_job_spec(job)->array || mu_tasks_parse(job->spec->array, UINT32_MAX, &tasks, NULL))
+		return 0;
+	uint64_t size = tasks.total;
+
+	mu_tasks_free(&tasks);
+	return size;
+}
+
+void view_job_group(struct mu_json *j, const struct job_group *group, uint64_t gpus, const Mu__JobRow *job)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf failed = {0};
+	const Mu__JobSpec *spec = cli_job_spec(job);
+	struct mu_service_terms terms = mu_service_terms(spec);
+	uint32_t task = mu_bits_next(&group->failed_tasks, 0);
+
+	for (int listed = 0; listed < FAILED_LISTED && task != UINT32_MAX; listed++) {
+		mu_buf_printf(&failed, "%u ", task);
+		task = mu_bits_next(&group->failed_tasks, task + 1);
+	}
+	json_object(j, "group");
+	json_text(j, "tasks", spec->array);
+	json_unsigned(j, "size", job_group_size(group));
+	json_unsigned(j, "replicas", job->service ? mu_service_wanted(&terms, job->service) : 0);
+	json_unsigned(j, "running", group->running);
+	json_unsigned(j, "pending", group->pending);
+	json_unsigned(j, "held", group->held);
+	json_unsigned(j, "ready", group->ready);
+	json_unsigned(j, "completed", group->completed);
+	json_unsigned(j, "failed", group->failed);
+	json_unsigned(j, "cancelled", group->cancelled);
+	json_unsigned(j, "gpus", gpus);
+	json_text(j, "failed_tasks", (const char *)failed.data);
+	json_object_end(j);
 }
 
 void view_job_label(struct mu_json *j, const Mu__JobRow *job)

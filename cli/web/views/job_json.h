@@ -3,6 +3,7 @@
 #define CLI_WEB_VIEWS_JOB_JSON_H
 
 #include "cli/client/cli.h"
+#include "cli/history/job_group.h"
 #include "proto/schema/rows.pb-c.h"
 #include "proto/value/json.h"
 
@@ -17,7 +18,11 @@ void view_job_label(struct mu_json *j, const Mu__JobRow *job);
 void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec);
 /* Writes the earliest time at which something will end the running JOB, if there is one. */
 void view_job_deadline(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec);
+/* Writes the member "group" for the array or service of JOB, whose running jobs hold GPUS. */
+void view_job_group(struct mu_json *j, const struct job_group *group, uint64_t gpus, const Mu__JobRow *job);
 
+/* The number of tasks with which the array of JOB was submitted. */
+uint64_t view_array_size(const Mu__JobRow *job);
 /* 1, or the number of array tasks that share this record. */
 uint64_t view_job_tasks(const Mu__JobRow *job);
 

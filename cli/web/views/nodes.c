@@ -115,6 +115,7 @@ void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node
 	json_object(j, name);
 	json_text(j, "name", node->name);
 	json_text(j, "state", state);
+	json_text(j, "outage", chart_outage_name(node));
 	json_text(j, "reason", node->reason);
 	json_text(j, "suspect", node->suspect_reason);
 	json_number(j, "cpus", cli_node_cpus(node));
@@ -147,6 +148,15 @@ static bool has_any_state(const Mu__NodeRow *node, char *const *wanted, size_t c
 			if (strcasecmp(word, wanted[i]) == 0)
 				return true;
 	return false;
+}
+
+static bool needs_attention(const Mu__NodeRow *node)
+{
+	for (size_t i = 0; i < node->n_gres; i++)
+		for (size_t k = 0; k < node->gres[i]->n_unit; k++)
+			if (node->gres[i]->unit[k]->fault)
+				return true;
+	return chart_outage_kind(node) != CHART_KINDS || node->n_gpu_drain || node->suspect_reason;
 }
 
 /* BY_NAME has the nodes that the caller may see. */
@@ -209,6 +219,7 @@ int view_nodes(struct web_request *r)
 	const char *search = web_query(r, "search");
 	const Mu__ConfigRow *config = NULL;
 	bool all = web_query_flag(r, "all");
+	bool only_problems = web_query_flag(r, "problems");
 	int64_t offset = 0;
 	int64_t least_free = 0;
 
@@ -223,6 +234,7 @@ int view_nodes(struct web_request *r)
 		return r->err.code;
 	for (size_t i = 0; i < count; i++)
 		if ((!search || strcasestr(nodes[i]->name, search)) &&
+		    (!only_problems || needs_attention(nodes[i])) &&
 		    free_gpus(nodes[i], &reserved) >= (uint64_t)least_free &&
 		    (!state_count || has_any_state(nodes[i], states, state_count)))
 			nodes[total++] = nodes[i];

@@ -16,14 +16,14 @@
 enum { HOSTS_MAX = 1 << 20, USEC_PER_SEC = 1000000 };
 
 static const char plan_fields[] = "alloc start_usec suspend_usec suspended_usec time_limit_sec cpus_per_task "
-				  "plan_start_usec plan_nodes plan_tasks plan_gpus";
+				  "plan_start_usec plan_nodes plan_tasks plan_gpus service";
 
 struct plan {
 	struct web_request *request;
 	struct chart chart;
 	struct mu_arena scratch; /* of one row */
 	uint64_t running, pending;
-	uint64_t nodes, nodes_out, cpus, cpus_allocated, gpus, gpus_allocated;
+	uint64_t nodes, nodes_out, cpus, cpus_allocated, gpus, gpus_allocated, gpus_drained;
 };
 
 static void plan_done(struct plan *p)
@@ -66,7 +66,8 @@ static void take_job(void *arg, struct mu_view row)
 	    (const Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row.data, row.len, &p->scratch);
 	if (!job)
 		return;
-	p->pending += job->state == JOB_PENDING ? view_job_tasks(job) : 0;
+	if (job->state == JOB_PENDING && !job->service)
+		p->pending += view_job_tasks(job);
 	p->running += job->state == JOB_RUNNING;
 	if (job->state == JOB_PENDING && job->plan_start_usec && job->plan_nodes)
 		add_planned(p, job);
@@ -87,6 +88,7 @@ static void take_node(void *arg, struct mu_view row)
 		return;
 	p->nodes++;
 	p->nodes_out += chart_outage_kind(node) != CHART_KINDS;
+	p->gpus_drained += node->n_gpu_drain;
 	p->cpus += cli_node_cpus(node);
 	p->cpus_allocated += node->alloc_cpus;
 	p->gpus += chart_node_gpus(node);
@@ -129,6 +131,7 @@ static void write_totals(const struct plan *p, struct mu_json *j)
 	json_unsigned(j, "cpus_allocated", p->cpus_allocated);
 	json_unsigned(j, "gpus", p->gpus);
 	json_unsigned(j, "gpus_allocated", p->gpus_allocated);
+	json_unsigned(j, "gpus_drained", p->gpus_drained);
 	json_object_end(j);
 }
 

@@ -11,31 +11,38 @@
 #include "cli/client/query_fields.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
+#include "cli/history/job_group.h"
 #include "cli/web/views/common.h"
 #include "cli/web/views/gpu_use.h"
 #include "cli/web/views/job_json.h"
+#include "cli/web/views/search.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
-#include "proto/value/service.h"
 #include "proto/value/states.h"
 
-enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000, FAILED_LISTED = 5 };
+enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };
 enum order { BY_STATE, BY_ID, BY_PRIORITY, BY_SUBMIT, BY_CPUS, BY_GPUS, BY_IDLE, ORDERS };
 
 static const char *const order_names[ORDERS] = {"state", "id", "priority", "submit", "cpus", "gpus", "idle"};
 
 /* The tasks of an array, or the replicas of a service. */
 struct group {
-	uint64_t running, pending, ready, completed, failed, cancelled, gpus;
-	const char *failed_tasks; /* the first few indexes, each followed by a blank */
+	struct job_group counts;
+	uint64_t gpus; /* of its running jobs */
+	size_t entry;
+	bool is_recounted; /* from the accounting records, because the listing has only a part of it */
 };
+
+/* A group is shown by the row of the highest rank. A pending job has the reason and the next start. */
+enum rank { RANK_NONE, RANK_STARTED, RANK_HELD, RANK_PENDING, RANK_PLANNED, RANK_SERVICE };
 
 struct entry {
 	int64_t key;
 	uint32_t id;
 	struct mu_view row;
 	struct group *group; /* if the entry stands for an array or a service */
-	int rank;	     /* of its row among the group's */
+	enum rank rank;
+	int64_t tie_key; /* of two rows of one rank, that with the lower key shows the group */
 };
 
 /* A running job, for the order by idle GPUs. */
@@ -46,28 +53,34 @@ struct holder {
 
 struct queue {
 	struct web_request *request;
-	const char *search, *reason;
-	struct cli_job_id search_id;
-	bool search_is_id;
+	struct view_search search;
+	const char *reason;
+	uint32_t family; /* only the jobs of this array or service; 0: all */
 	enum order order;
 	bool descending;
 	bool ended; /* list ended jobs, from accounting records */
-	bool groups, only_failed;
+	bool groups, only_failed, failures_first;
 	struct mu_arena scratch; /* of one row */
 	struct mu_buf entries, holders;
-	struct mu_map group_entries; /* group ID -> size_t index of its entry */
-	struct mu_map reasons;	     /* reason -> uint64_t count of pending jobs */
-	size_t unfinished;	     /* with ended: so many entries came from the queue */
+	struct mu_map group_of; /* ID of an array or service -> struct group */
+	struct mu_map reasons;	/* reason -> uint64_t count of pending jobs */
+	size_t unfinished;	/* with ended: so many entries came from the queue */
 	uint64_t running, pending;
 	bool malformed;
 };
 
 static void queue_done(struct queue *q)
 {
+	uint64_t id = 0;
+
+	for (struct group *group = mu_map_next_u64(&q->group_of, 0, &id); group;
+	     group = mu_map_next_u64(&q->group_of, id + 1, &id))
+		job_group_done(&group->counts);
+	view_search_done(&q->search);
 	mu_arena_free(&q->scratch);
 	mu_buf_free(&q->entries);
 	mu_buf_free(&q->holders);
-	mu_map_clear(&q->group_entries);
+	mu_map_clear(&q->group_of);
 	mu_map_clear(&q->reasons);
 }
 
@@ -98,7 +111,7 @@ static int64_t sort_key(enum order order, const Mu__JobRow *job)
 	case BY_CPUS:
 		return job->cpus_total;
 	case BY_GPUS:
-		return job->state == JOB_PENDING ? 0 : (int64_t)view_job_gpus(job);
+		return (int64_t)view_job_gpus(job);
 	case BY_IDLE: /* see add_idle_gpus */
 		return 0;
 	default: /* pending jobs by priority, then the others by latest start */
@@ -114,19 +127,6 @@ static int compare_entries(const void *left, const void *right)
 	if (a->key != b->key)
 		return a->key < b->key ? -1 : 1;
 	return (a->id > b->id) - (a->id < b->id);
-}
-
-static bool matches_search(const struct queue *q, const Mu__JobRow *job)
-{
-	const char *texts[] = {cli_job_spec(job)->name, job->user, job->account};
-
-	if (q->search_is_id &&
-	    (cli_id_names(&q->search_id, job) || (job->replica && job->replica->service == q->search_id.job)))
-		return true;
-	for (size_t i = 0; q->search && i < sizeof texts / sizeof *texts; i++)
-		if (texts[i] && strcasestr(texts[i], q->search))
-			return true;
-	return !q->search;
 }
 
 static void count_job(struct queue *q, const Mu__JobRow *job)
@@ -156,49 +156,53 @@ static const Mu__JobRow *unpack_job(struct queue *q, struct mu_view row)
 	return (const Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row.data, row.len, &q->scratch);
 }
 
-static bool has_failed(const Mu__JobRow *job)
+static uint32_t family_of(const Mu__JobRow *job)
 {
-	return mu_job_state_ended(job->state) && job->state != JOB_COMPLETED && job->state != JOB_CANCELLED;
-}
-
-static void add_to_group(struct group *group, const Mu__JobRow *job, struct mu_arena *arena)
-{
-	if (job->state == JOB_PENDING) {
-		group->pending += view_job_tasks(job);
-	} else if (job->state == JOB_CANCELLED) {
-		group->cancelled += view_job_tasks(job);
-	} else if (has_failed(job)) {
-		if (job->has_array_task && group->failed < FAILED_LISTED)
-			group->failed_tasks =
-			    mu_arena_printf(arena, "%s%u ", group->failed_tasks, job->array_task);
-		group->failed += view_job_tasks(job);
-	} else if (job->state == JOB_COMPLETED) {
-		group->completed++;
-	} else {
-		group->running++;
-		group->ready += mu_replica_is_ready(job);
-		group->gpus += view_job_gpus(job);
-	}
+	return job->replica ? job->replica->service : cli_job_family(job);
 }
 
 /* The index of the entry for JOB, which is new unless its group has one. */
 static size_t entry_of(struct queue *q, const Mu__JobRow *job)
 {
-	uint32_t family = job->replica ? job->replica->service : cli_job_family(job);
-	const size_t *known = mu_map_get_u64(&q->group_entries, family);
+	const struct group *known = mu_map_get_u64(&q->group_of, family_of(job));
 	size_t index = q->entries.len / sizeof(struct entry);
 	struct entry entry = {0};
 
 	if (known)
-		return *known;
+		return known->entry;
 	if (q->groups && (job->array_job || job->replica || job->service)) {
-		entry.group = mu_arena_dup(&q->request->arena, &(struct group){.failed_tasks = ""},
-					   sizeof *entry.group);
-		mu_map_put_u64(&q->group_entries, family,
-			       mu_arena_dup(&q->request->arena, &index, sizeof index));
+		entry.group =
+		    mu_arena_dup(&q->request->arena, &(struct group){.entry = index}, sizeof *entry.group);
+		mu_map_put_u64(&q->group_of, family_of(job), entry.group);
 	}
 	mu_buf_add(&q->entries, &entry, sizeof entry);
 	return index;
+}
+
+static enum rank rank_of(const Mu__JobRow *job)
+{
+	if (job->service)
+		return RANK_SERVICE;
+	if (job->state != JOB_PENDING)
+		return RANK_STARTED;
+	if (!job->priority)
+		return RANK_HELD;
+	return job->plan_start_usec ? RANK_PLANNED : RANK_PENDING;
+}
+
+/* The latest comes first. */
+static int64_t ended_key(const struct queue *q, const Mu__JobRow *job)
+{
+	return q->failures_first && job_has_failed(job) ? INT64_MIN / 2 - job->end_usec : -job->end_usec;
+}
+
+static bool is_selected(const struct queue *q, const Mu__JobRow *job)
+{
+	if (q->family && (family_of(job) != q->family || job->service))
+		return false;
+	if ((q->ended && !mu_job_state_ended(job->state)) || (q->only_failed && !job_has_failed(job)))
+		return false;
+	return view_search_matches(&q->search, job);
 }
 
 static void take_job(void *arg, struct mu_view row)
@@ -207,32 +211,33 @@ static void take_job(void *arg, struct mu_view row)
 	const Mu__JobRow *job = unpack_job(q, row);
 
 	q->malformed = q->malformed || !job;
-	if (!job || !matches_search(q, job))
-		return;
-	if ((q->ended && !mu_job_state_ended(job->state)) || (q->only_failed && !has_failed(job)))
+	if (!job || !is_selected(q, job))
 		return;
 	count_job(q, job);
 	if (q->reason &&
 	    (job->state != JOB_PENDING || strcasecmp(q->reason, mu_job_reason_word(job->reason)) != 0))
 		return;
-	int64_t key = q->ended ? -job->end_usec : sort_key(q->order, job);
+	int64_t key = q->ended ? ended_key(q, job) : sort_key(q->order, job);
 	struct holder holder = {job->id, entry_of(q, job)};
 	struct entry *entry = (struct entry *)q->entries.data + holder.entry;
-	/* A group is shown by its service, else by a pending job, which has the reason and the next start. */
-	int rank = 1 + (job->service != NULL) + (job->state == JOB_PENDING);
+	struct group *group = entry->group;
+	enum rank rank = rank_of(job);
+	int64_t tie_key = rank == RANK_PLANNED ? job->plan_start_usec : key;
 
 	if (q->order == BY_IDLE && job->state == JOB_RUNNING)
 		mu_buf_add(&q->holders, &holder, sizeof holder);
-	if (entry->group && !job->service)
-		add_to_group(entry->group, job, &q->request->arena);
+	if (group && !job->service)
+		job_group_add(&group->counts, job);
+	if (group && job->state != JOB_PENDING && !mu_job_state_ended(job->state))
+		group->gpus += view_job_gpus(job);
 	if (holder.entry < q->unfinished)
 		return;
-	if (rank > entry->rank || (rank == entry->rank && q->ended && key < entry->key)) {
+	if (rank > entry->rank || (rank == entry->rank && tie_key < entry->tie_key)) {
 		row.data = mu_arena_dup(&q->request->arena, row.data, row.len);
-		*entry = (struct entry){key, job->id, row, entry->group, rank};
+		*entry = (struct entry){key, job->id, row, group, rank, tie_key};
 	}
-	if (entry->group && q->order == BY_GPUS)
-		entry->key = (int64_t)entry->group->gpus;
+	if (group && group->gpus && q->order == BY_GPUS)
+		entry->key = (int64_t)group->gpus;
 }
 
 static int make_query(struct web_request *r, Mu__Query *query)
@@ -245,7 +250,7 @@ static int make_query(struct web_request *r, Mu__Query *query)
 	query->partition = view_list(r, "partition", &query->n_partition);
 	query->node = view_list(r, "node", &query->n_node);
 	query->has_slim = query->slim = query->has_skip_hidden = 1;
-	query->skip_hidden = !query->n_partition && !query->n_user;
+	query->skip_hidden = !query->n_partition && !query->n_user && !web_query(r, "job");
 	query->has_with_quotas = query->with_quotas = 1;
 	query->has_with_starts = query->with_starts = true;
 	cli_job_fields_add(query, view_job_label_fields, &r->arena);
@@ -304,23 +309,32 @@ static void add_idle_gpus(struct queue *q)
 			entries[holders[i].entry].key += use.item[next++]->idle;
 }
 
-static void write_group(struct mu_json *j, const struct group *group, const Mu__JobRow *job)
+static void recount_task(void *arg, const Mu__JobRow *task)
 {
-	const Mu__JobSpec *spec = cli_job_spec(job);
-	struct mu_service_terms terms = mu_service_terms(spec);
+	struct group *group = mu_map_get_u64(&((struct queue *)arg)->group_of, task->array_job);
 
-	json_object(j, "group");
-	json_text(j, "tasks", spec->array);
-	json_unsigned(j, "replicas", job->service ? mu_service_wanted(&terms, job->service) : 0);
-	json_unsigned(j, "running", group->running);
-	json_unsigned(j, "pending", group->pending);
-	json_unsigned(j, "ready", group->ready);
-	json_unsigned(j, "completed", group->completed);
-	json_unsigned(j, "failed", group->failed);
-	json_unsigned(j, "cancelled", group->cancelled);
-	json_unsigned(j, "gpus", group->gpus);
-	json_text(j, "failed_tasks", group->failed_tasks);
-	json_object_end(j);
+	if (group && group->is_recounted)
+		job_group_add(&group->counts, task);
+}
+
+/* An array's row counts all its tasks, also those that have left the queue or lie outside the period. */
+static int complete_arrays(struct queue *q, const struct entry *entries, size_t count)
+{
+	uint32_t ids[LIMIT_MAX] = {0};
+	size_t asked = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		struct group *group = entries[i].group;
+		const Mu__JobRow *job = group ? unpack_job(q, entries[i].row) : NULL;
+
+		if (!job || !job->array_job || job_group_size(&group->counts) == view_array_size(job))
+			continue;
+		job_group_done(&group->counts);
+		group->counts = (struct job_group){0};
+		group->is_recounted = true;
+		ids[asked++] = job->array_job;
+	}
+	return job_group_read_tasks(&q->request->cli, ids, asked, recount_task, q, &q->request->err);
 }
 
 static void write_job(struct mu_json *j, struct queue *q, const struct entry *entry,
@@ -335,13 +349,13 @@ static void write_job(struct mu_json *j, struct queue *q, const struct entry *en
 	if (q->order == BY_IDLE)
 		json_number(j, "gpus_idle", llabs(entry->key));
 	if (entry->group)
-		write_group(j, entry->group, job);
+		view_job_group(j, &entry->group->counts, entry->group->gpus, job);
 	else
 		view_gpu_use_json(j, use, entry->id, NULL);
 	json_object_end(j);
 }
 
-static void write_page(struct queue *q, size_t offset, size_t limit)
+static int write_page(struct queue *q, size_t offset, size_t limit)
 {
 	struct entry *all = (struct entry *)q->entries.data, *entries = all ? all + q->unfinished : NULL;
 	size_t count = entries ? q->entries.len / sizeof *entries - q->unfinished : 0;
@@ -355,6 +369,8 @@ static void write_page(struct queue *q, size_t offset, size_t limit)
 		offset = count ? (count - 1) / limit * limit : 0;
 	struct view_gpu_use use = {0};
 
+	if (count && complete_arrays(q, entries + offset, MIN(count - offset, limit)))
+		return q->request->err.code;
 	if (count)
 		use = find_gpu_use(q, entries + offset, MIN(count - offset, limit));
 	struct mu_json j = view_reply(q->request);
@@ -373,6 +389,7 @@ static void write_page(struct queue *q, size_t offset, size_t limit)
 		if (all[i].group)
 			write_job(&j, q, &all[i], &use);
 	json_array_end(&j);
+	return 0;
 }
 
 /* Lists the jobs of ENDED, or else of QUEUED. With both, the groups that have queued jobs are listed apart. */
@@ -381,23 +398,25 @@ static int list_jobs(struct web_request *r, Mu__Query *queued, Mu__Query *ended)
 	MU_CLEANUP(queue_done) struct queue q = {.request = r, .groups = web_query_flag(r, "group")};
 	int64_t offset = 0;
 	int64_t limit = LIMIT_DEFAULT;
+	int64_t family = 0;
 
-	q.search = web_query(r, "search");
-	q.search_is_id = q.search && !cli_job_id_parse(&r->arena, q.search, &q.search_id, NULL);
 	q.reason = web_query(r, "reason");
 	if (view_number(r, "offset", 0, INT32_MAX, &offset) ||
-	    view_number(r, "limit", 1, LIMIT_MAX, &limit) || read_order(&q) ||
-	    (queued && cli_query(&r->cli, queued, take_job, &q, &r->err)))
+	    view_number(r, "limit", 1, LIMIT_MAX, &limit) || view_number(r, "job", 1, UINT32_MAX, &family) ||
+	    read_order(&q) || view_search_init(&q.search, r))
+		return r->err.code;
+	q.family = (uint32_t)family;
+	if (queued && cli_query(&r->cli, queued, take_job, &q, &r->err))
 		return r->err.code;
 	q.ended = ended != NULL;
 	q.only_failed = web_query_flag(r, "failed");
+	q.failures_first = web_query_flag(r, "failures_first");
 	q.unfinished = ended ? q.entries.len / sizeof(struct entry) : 0;
 	if (ended && cli_query(&r->cli, ended, take_job, &q, &r->err))
 		return r->err.code;
 	if (q.malformed)
 		return mu_fail(&r->err, MU_EPROTO, "Malformed row in the controller's reply");
-	write_page(&q, (size_t)offset, (size_t)limit);
-	return 0;
+	return write_page(&q, (size_t)offset, (size_t)limit);
 }
 
 int view_queue(struct web_request *r)
@@ -441,10 +460,17 @@ int view_ended_jobs(struct web_request *r)
 {
 	struct view_period period = {0};
 	Mu__Query queued;
+	int64_t job = 0;
 
-	if (view_period(r, &period) || make_query(r, &queued))
+	if (view_period(r, &period) || make_query(r, &queued) || view_number(r, "job", 1, UINT32_MAX, &job))
 		return r->err.code;
 	Mu__Query query = view_query_period(MU__WHAT__WHAT_ACCT, period);
+
+	if (job && !web_query(r, "from") && !web_query(r, "to")) { /* An array's ID selects its tasks. */
+		query = view_query(MU__WHAT__WHAT_ACCT);
+		query.has_slim = query.slim = true;
+		cli_filter_job(&r->cli, &query, (uint32_t)job);
+	}
 	uint32_t uid = r->caller.uid;
 	query.uid = queued.uid = &uid;
 	query.n_uid = queued.n_uid = !web_query_flag(r, "all_users");

@@ -11,6 +11,7 @@
 #include "cli/web/views/plan.h"
 #include "cli/web/views/queue.h"
 #include "cli/web/views/quotas.h"
+#include "cli/web/views/rerun.h"
 #include "cli/web/views/run.h"
 #include "cli/web/views/timeline.h"
 #include "cli/web/views/usage.h"
@@ -18,7 +19,9 @@
 
 static const char from_help[] = "Start of the period; by default a day before its end";
 static const char to_help[] = "End of the period; by default now";
-static const char search_help[] = "The ID of a job, array or service, or part of a job, user or account name";
+static const char search_help[] =
+    "The ID of a job, array or service, or part of the name of a job, a user, an account or its parents";
+static const char fold_help[] = "List consecutive changes that look alike as one";
 static const char group_help[] = "List each array and service as one job, with the counts of its jobs";
 
 static const struct web_param cluster_params[] = {
@@ -34,6 +37,7 @@ static const struct web_param queue_params[] = {
     {"state", WEB_TEXT, NULL, "Job states, or all; by default those that squeue lists"},
     {"reason", WEB_TEXT, NULL, "Only jobs that are pending for this reason"},
     {"search", WEB_TEXT, NULL, search_help},
+    {"job", WEB_TEXT, NULL, "Only the tasks of this array, or the replicas of this service"},
     {"group", WEB_FLAG, NULL, group_help},
     {"sort", WEB_TEXT, NULL,
      "state, id, priority, submit, cpus, gpus or idle; with a leading - for descending order"},
@@ -48,6 +52,10 @@ static const struct web_param ended_params[] = {
     {"search", WEB_TEXT, NULL, search_help},
     {"group", WEB_FLAG, NULL, group_help},
     {"failed", WEB_FLAG, NULL, "Only jobs that were neither completed nor cancelled"},
+    {"job", WEB_TEXT, NULL,
+     "Only the tasks of this array, by default of any time; or with from or to, the replicas of this "
+     "service"},
+    {"failures_first", WEB_FLAG, NULL, "List the failed jobs before the others"},
     {"all_users", WEB_FLAG, NULL, "Also the jobs of other users"},
     {"offset", WEB_TEXT, NULL, "How many jobs to skip"},
     {0},
@@ -69,6 +77,7 @@ static const struct web_param nodes_params[] = {
     {"search", WEB_TEXT, NULL, "Part of a node name"},
     {"state", WEB_TEXT, NULL, "States or flags, as scontrol shows them"},
     {"gpus_free", WEB_TEXT, NULL, "Only nodes with at least this many free GPUs"},
+    {"problems", WEB_FLAG, NULL, "Only nodes that are down, drained or suspect, or have such a GPU"},
     {"partitions", WEB_FLAG, NULL, "Also count the free GPUs of each partition"},
     {"all", WEB_FLAG, NULL, "All nodes on one page, with the topology and without their GPU use"},
     {"offset", WEB_TEXT, NULL, "How many nodes to skip"},
@@ -99,8 +108,14 @@ static const struct web_param usage_params[] = {
     {0},
 };
 
-static const struct web_param changes_params[] = {
-    {"fold", WEB_FLAG, NULL, "List consecutive changes that look alike as one"},
+static const struct web_param job_params[] = {
+    {"fold", WEB_FLAG, NULL, fold_help},
+    {"group", WEB_FLAG, NULL, "Also count the tasks of the job's array"},
+    {0},
+};
+
+static const struct web_param node_params[] = {
+    {"fold", WEB_FLAG, NULL, fold_help},
     {0},
 };
 
@@ -141,8 +156,11 @@ const struct web_route web_view_routes[] = {
     {"GET", "/muster/v1/plan", "muster_v1_get_plan", "Expected ends and planned starts by node and time",
      .reply_schema = "view_chart_reply", .params = chart_params, .flags = WEB_AT, .handle = view_plan},
     {"GET", "/muster/v1/job/{job_id}", "muster_v1_get_job", "A job and its changes of state",
-     .reply_schema = "view_job_reply", .params = changes_params, .flags = WEB_AT, .missing = MU_EJOBID,
+     .reply_schema = "view_job_reply", .params = job_params, .flags = WEB_AT, .missing = MU_EJOBID,
      .handle = view_job},
+    {"POST", "/muster/v1/rerun/{job_id}", "muster_v1_post_rerun",
+     "Submit the failed tasks of an array again, as muster rerun does", .reply_schema = "view_rerun_reply",
+     .missing = MU_EJOBID, .handle = view_rerun},
     {"GET", "/muster/v1/ended", "muster_v1_get_ended", "One page of the caller's ended jobs",
      .reply_schema = "view_queue_reply", .params = ended_params, .flags = WEB_AT, .handle = view_ended_jobs},
     {"GET", "/muster/v1/run/{job_id}", "muster_v1_get_run", "The output paths, steps and GPU use of a run",
@@ -158,7 +176,7 @@ const struct web_route web_view_routes[] = {
     {"GET", "/muster/v1/holders", "muster_v1_get_holders", "The running jobs, with their nodes and GPUs",
      .reply_schema = "view_holders_reply", .flags = WEB_AT, .handle = view_holders},
     {"GET", "/muster/v1/node/{node_name}", "muster_v1_get_node", "A node and its changes of state",
-     .reply_schema = "view_node_reply", .params = changes_params, .flags = WEB_AT, .missing = MU_ENODENAME,
+     .reply_schema = "view_node_reply", .params = node_params, .flags = WEB_AT, .missing = MU_ENODENAME,
      .handle = view_node},
     {"GET", "/muster/v1/entry", "muster_v1_get_entry", "The events at, before or after a moment",
      .reply_schema = "view_entry_reply", .params = entry_params, .flags = WEB_AT, .handle = view_entry},
