@@ -106,7 +106,7 @@ def time_view(bench, b, what, address, selector):
 
 
 def bench_page_views(bench):
-    """My jobs has an array of which all tasks but ten have ended. The map has a job on every GPU."""
+    """My jobs has an array of which all tasks but ten have ended. For the other views, every GPU has a job."""
     nodes, tasks = bench.sized((96, 1000), (1008, 10000), (10000, 100000))
     settings = {"AuthAltTypes": "auth/jwt", "MaxArraySize": str(tasks + 1), "MaxJobCount": "1000000", "MinJobAge": "2"}
     with gpu_site.running(bench, local.find_build(), nodes, controllers=1, settings=settings) as site:
@@ -126,6 +126,11 @@ def bench_page_views(bench):
             site.fill()
             for color in ("state", "team", "use"):
                 time_view(bench, b, "map of %d nodes by %s" % (nodes, color), "/nodes?color=" + color, ".gpu-map")
-            time_view(bench, b, "attention with %d nodes" % nodes, "/attention", "#attention > *")
+            running = site.commands.lines("squeue", "-h", "-tR", "-w", "v1", "-o", "%i")[0]
+            for view, selector in (("attention", "#attention > *"), ("jobs", "#active .progress"), ("queue", "#jobs td"),
+                                   ("timeline", ".tiles"), ("node/v1", "#node-gpus"), ("job/" + running, ".facts"),
+                                   ("array/" + array, "#ended td"), ("usage", ".tiles"), ("shares", "#shares td"), ("audit", "#acts td"),
+                                   ("search/team1", "#results td")):
+                time_view(bench, b, "%s with %d nodes" % (view.partition("/")[0], nodes), "/" + view, selector)
         finally:
             b.close()

@@ -48,7 +48,9 @@ def check_array(b, c):
     b.click("dialog .primary")
     b.wait_for("#ended", "7 of 7 tasks ended", "3 cancelled", "2 failed: 2, 6")
     b.click("#ended td a")
+    b.wait_for("h1", "Array %d" % array)
     b.wait_for("#ended", "%d_4" % array, "%d_8" % array)
+    equal(b.texts("#ended tbody td:first-child")[:2], ["%d_6" % array, "%d_2" % array], "the first tasks on the array's page")
     b.go("/jobs?search=%d&failed=true" % array)
     wait_until("only the failed tasks", 60, lambda: b.texts("#ended tbody td:first-child") == ["%d_6" % array, "%d_2" % array])
 
@@ -199,9 +201,8 @@ def test_page_map(t):
     b.go("/node/n1")
     b.wait_for("#node-gpus", "free")
     equal(b.texts("[data-action]"), [], "a user's actions on GPUs")
-    names = b.script("""return import("./names.js").then(({expandHosts, taskCount}) => [
-                            expandHosts("r[1-2]n[09-10],x,y[7,9]"), ["0-15:4%2", "1,3-5,4", "7"].map(taskCount)])""")
-    equal(names, [["r1n09", "r1n10", "r2n09", "r2n10", "x", "y7", "y9"], [4, 4, 1]], "host lists and lists of tasks")
+    names = b.script("""return import("./names.js").then(({expandHosts}) => expandHosts("r[1-2]n[09-10],x,y[7,9]"))""")
+    equal(names, ["r1n09", "r1n10", "r2n09", "r2n10", "x", "y7", "y9"], "a host list")
     equal(b.console_errors(), [], "errors in the browser's console")
 
 

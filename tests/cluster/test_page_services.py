@@ -1,6 +1,6 @@
 """A service that is down, on the web page."""
 from browser import Browser
-from harness import USER, equal, local, test
+from harness import USER, check, equal, local, test
 from test_page import log_in
 from test_services import cancel, service_cluster
 
@@ -17,6 +17,7 @@ def test_page_services(t):
     b.go(f"/job/{job}")
     b.wait_for("#replicas", "The service is down")
     b.wait_for("#ended-replicas", "FAILED")
+    check("purged" not in b.wait_for("main", "Changes of state")[0], "a change of the service is blamed on a purged entry")
     cancel(c, job)
     b.go("/jobs")
     b.wait_for("#ended", "llm", "CANCELLED")

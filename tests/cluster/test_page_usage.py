@@ -3,6 +3,7 @@ import csv
 import datetime
 import json
 import pathlib
+import re
 import time
 import zoneinfo
 
@@ -131,7 +132,8 @@ def check_job_page(b, c):
     b.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Pacific/Marquesas"})
     job = c.sbatch("-A", "speech", "--begin=uts%d" % second(2036, 1, 1, 10, 30), "--wrap", "true", user=USER)
     b.go("/job/%d" % job)
-    b.wait_for("#zone", "In your time zone, it starts at 2036-01-01 00:00:00.")
+    text = b.wait_for("main", "Why it does not start", "2036-01-01 00:00:00", "What helps")[0]
+    check(not re.search(r"\d\dT\d\d|09:30", text), "a time is in the cluster's zone: %s", text)
     b.wait_for("#obstacles", "What helps: An earlier begin time")
     c.run("scancel", job).ok()
     b.wait_for(".notice", "It was cancelled at ", " by root.")
@@ -177,7 +179,9 @@ def test_page_usage(t):
     b.click("#log-out")
     log_in(b, c)
     b.go("/faults")
-    b.wait_for("#faults", "Suspects\n1", "n2", "24 of 24")
+    b.wait_for("#suspects", "n2", "24 of 24")
+    b.go("/attention?period=hour")
+    b.wait_for("#attention", "Node n2 is suspect")
     check_layout(b, "suspects")
     equal(b.console_errors(), [], "errors in the browser's console")
 
@@ -219,9 +223,10 @@ def check_suspicion(b, c):
     b.click("dialog .primary")
     b.wait_for(".suspicion", "It is drained")
     b.go("/attention")
-    b.wait_for("#faults", "Suspects")
+    b.wait_for("#suspects", suspect["node"])
     check(text not in b.wait_for("#attention", "is drained: suspect")[0], "a drained GPU is still listed as a suspect")
     b.click("[data-action=Resume][data-gpus]")
+    b.wait_for("dialog", "GPU %d is still suspect" % suspect["gpus"][0])
     b.click("dialog .primary")
     b.wait_for("#attention", text)
 

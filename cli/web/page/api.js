@@ -2,7 +2,8 @@
 
 import { currentToken } from "./session.js";
 
-const THROTTLE_MSEC = 60000;
+/** How often a view is refreshed that is costly to load and changes slowly. */
+export const SLOW_REFRESH_MSEC = 60000;
 
 export class ApiError extends Error {
   /** @param {number} status 0 if no reply came @param {string} message @param {boolean} isProxyToken whether the proxy's token was refused */
@@ -62,30 +63,18 @@ export const get = (path, params = {}) => request("GET", path, params);
 export const getIfAllowed = (path, params) => get(path, params).catch((error) => (error.status === 403 ? null : Promise.reject(error)));
 
 /**
- * For figures that change slowly: those of one moment are loaded again only after MSEC.
+ * For figures that change slowly: a periodic refresh loads them again only after MSEC.
  * @template T
- * @param {(at: string | null) => Promise<T>} load @param {number} msec @returns {(at: string | null) => Promise<T>}
+ * @param {(moment: Moment) => Promise<T>} load @param {number} msec @returns {(moment: Moment) => Promise<T>}
  */
 export function cached(load, msec) {
-  /** @type {{at: string | null, untilMsec: number, value: T} | null} */
+  /** @type {{untilMsec: number, value: T} | null} */
   let last = null;
-  return async (at) => {
-    if (!last || last.at !== at || performance.now() > last.untilMsec) last = { at, value: await load(at), untilMsec: performance.now() + msec };
-    return last.value;
-  };
-}
-
-/**
- * For a view that is costly to load and changes slowly: at one address it is loaded once a minute at most.
- * @param {View["load"]} load @returns {View["load"]}
- */
-export function throttled(load) {
-  let loaded = { address: "", msec: 0 };
-  return async (moment, params) => {
-    const address = `?${params}`;
-    if (address === loaded.address && performance.now() - loaded.msec < THROTTLE_MSEC) return;
-    loaded = { address: "", msec: 0 };
-    await load(moment, params);
-    loaded = { address, msec: performance.now() };
+  return async (moment) => {
+    if (moment.isPoll && last && performance.now() < last.untilMsec) return last.value;
+    last = null;
+    const value = await load(moment);
+    last = { value, untilMsec: performance.now() + msec };
+    return value;
   };
 }

@@ -36,8 +36,14 @@ export function kilowattHours(joules) {
   return value.toLocaleString("en-US", { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }
 
+/** As in Slurm, a status has these numbers in place of a signal. */
+const PSEUDO_SIGNALS = new Map([[53, "its input or output file could not be opened"], [125, "out of memory"]]);
+
 /** @param {{exit_code: number, signal: number}} end */
-export const exitStatus = (end) => (end.signal ? `signal ${end.signal}` : `exit code ${end.exit_code}`);
+export function exitStatus({ exit_code: code, signal }) {
+  if (!signal) return `exit code ${code}`;
+  return PSEUDO_SIGNALS.get(signal) || `signal ${signal}`;
+}
 
 /** @param {number} mib */
 export const memory = (mib) => (mib >= 1024 ? `${count(Math.round(mib / 102.4) / 10)} GiB` : `${mib} MiB`);

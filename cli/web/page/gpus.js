@@ -5,12 +5,8 @@ import { expandRanges } from "./names.js";
 /** @param {NodeReply["node"]} node @param {string[]} words */
 export const hasState = (node, ...words) => node.state.split("+").some((word) => words.includes(word));
 
-/**
- * A node that saves power is expected not to respond.
- * @param {NodeReply["node"]} node
- */
-export const isDown = (node) => hasState(node, "DOWN", "INVALID_REG")
-  || (hasState(node, "UNKNOWN", "NOT_RESPONDING") && !hasState(node, "POWERED_DOWN", "POWERING_DOWN", "POWERING_UP"));
+/** @param {NodeReply["node"]} node */
+export const isDown = (node) => node.outage === "down";
 
 /** @param {NodeReply["node"]} node */
 export const isDrained = (node) => hasState(node, "DRAIN", "FAIL");

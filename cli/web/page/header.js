@@ -1,7 +1,6 @@
 // The top row: the cluster's name, the navigation, the search, and the user.
 
 import { linkTo } from "./address.js";
-import { isJobId } from "./names.js";
 import { mayOpen } from "./rights.js";
 import { hasToken } from "./session.js";
 import { button, h, update } from "./ui/dom.js";
@@ -18,8 +17,11 @@ function createSearch() {
   form.addEventListener("submit", (event) => {
     const text = input.value.trim();
     event.preventDefault();
-    if (text) location.hash = linkTo(`/${isJobId(text) ? "job" : "search"}/${encodeURIComponent(text)}`);
     input.value = "";
+    if (!text) return;
+    const before = location.hash;
+    location.hash = linkTo(`/search/${encodeURIComponent(text)}`);
+    if (location.hash === before) dispatchEvent(new HashChangeEvent("hashchange"));
   });
   return { form, input };
 }

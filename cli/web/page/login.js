@@ -1,9 +1,20 @@
-// The login form.
+// The login form, and what is shown while the cluster cannot check a login.
 
 import { get } from "./api.js";
 import { beginLogin } from "./provider.js";
 import { setToken } from "./session.js";
 import { button, h, update } from "./ui/dom.js";
+
+const brand = () => h("div", { class: "brand" }, h("img", { src: "icon.svg", alt: "" }), "Muster");
+
+/** @param {string} cause empty while the first request is under way */
+export function showWaiting(cause) {
+  document.body.replaceChildren(h("main", {}, h("div", { id: "waiting", class: "card login", role: "status" },
+    brand(),
+    h("h1", {}, "Waiting for the cluster"),
+    cause && h("p", { class: "notice bad" }, cause),
+    h("p", {}, "Your login is kept. The page opens as soon as the cluster answers."))));
+}
 
 /**
  * Resolves when the user has entered a token. The other ways to log in load the page anew.
@@ -18,7 +29,7 @@ export async function askForLogin(problem) {
   const toProvider = provider.issuer && button(`Log in at ${new URL(provider.issuer).host}`,
     () => beginLogin(provider).catch((error) => report(error.message)), { id: "provider", class: "primary" });
   const form = h("form", { class: "card login" },
-    h("div", { class: "brand" }, h("img", { src: "icon.svg", alt: "" }), "Muster"),
+    brand(),
     h("h1", {}, "Log in"),
     alert,
     toProvider,

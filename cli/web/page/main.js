@@ -3,14 +3,14 @@
 import { current, linkTo, linkWith } from "./address.js";
 import { ApiError, get, request } from "./api.js";
 import { runApplication } from "./application.js";
-import { askForLogin } from "./login.js";
+import { askForLogin, showWaiting } from "./login.js";
 import { finishLogin } from "./provider.js";
 import { loadRights } from "./rights.js";
 import {
   asHeader, forgetToken, hasProviderLogin, hasStoredLogin, hasToken, heldToken, joinOtherTabs, loginHasExpired, logOut, readToken, setToken,
   storeLogin,
 } from "./session.js";
-import { ask } from "./ui/actions.js";
+import { ask, showResult } from "./ui/dialogs.js";
 import { applyStoredTheme } from "./ui/theme.js";
 
 const addressHasLogin = () => current().params.has("token") || current().params.has("login");
@@ -77,6 +77,25 @@ async function revokeAndLogOut() {
   if (failure) await ask("Your tokens are not revoked", `${failure} This browser has logged out. Run scontrol token revoke later.`, ["Close"]);
 }
 
+const PATIENCE_MSEC = 1500;
+const RETRY_MSEC = 1000;
+
+/**
+ * An outage says nothing about the login, so the page waits for its end.
+ * @returns {Promise<ClusterReply | Error>}
+ */
+async function reachCluster() {
+  const timer = setTimeout(() => showWaiting(""), PATIENCE_MSEC);
+  for (;;) {
+    const began = performance.now();
+    const result = await Promise.all([get("cluster", { history: "true" }), loadRights()]).then(([cluster]) => cluster, (error) => error);
+    clearTimeout(timer);
+    if (!(result instanceof ApiError && result.isTransient)) return result;
+    showWaiting(result.message);
+    await new Promise((resolve) => setTimeout(resolve, began + RETRY_MSEC - performance.now()));
+  }
+}
+
 async function main() {
   applyStoredTheme();
   addEventListener("hashchange", () => addressHasLogin() && location.reload());
@@ -84,10 +103,10 @@ async function main() {
   await joinOtherTabs();
   for (;;) {
     const token = heldToken();
-    /** @type {ClusterReply | Error} */
-    const cluster = await loadRights().then(() => get("cluster", { history: "true" })).catch((error) => error);
+    const cluster = await reachCluster();
     if (!(cluster instanceof Error)) {
       if (!current().view) chooseFirstView(cluster);
+      if (problem) showResult(`${problem} You are still logged in as ${cluster.user}.`, true);
       if (await runApplication(cluster) === "logged out") await revokeAndLogOut();
       location.reload();
       return;

@@ -37,14 +37,3 @@ function expandPattern(pattern) {
 
 /** @param {string} hostlist */
 export const expandHosts = (hostlist) => (hostlist.match(/(?:\[.*?\]|[^,[\s])+/g) || []).flatMap(expandPattern);
-
-/**
- * The number of tasks in a value of --array, such as "1-9:2,5,20%4".
- * @param {string} list
- */
-export function taskCount(list) {
-  const ranges = list.split("%")[0].split(",").filter(Boolean).map((item) => item.split(/[-:]/).map(Number));
-  const sizeOf = (/** @type {number[]} */ [first, last = first, step = 1]) => Math.floor((last - first) / step) + 1;
-  if (ranges.length === 1) return sizeOf(ranges[0]);
-  return new Set(ranges.flatMap((range) => Array.from({ length: sizeOf(range) }, (_, i) => range[0] + i * (range[2] || 1)))).size;
-}

@@ -27,13 +27,20 @@ export const mayOpen = (view) => me.isOperator || !OPERATOR_VIEWS.includes(view)
 /** @param {Job} job */
 export const mayReadScript = (job) => me.isSuperuser || job.user === me.user;
 
+/** @param {Job} job */
+export const mayRerun = (job) => me.isAdministrator || job.user === me.user;
+
 /** @param {Job} job @returns {JobAction[]} */
 export function allowedActions(job) {
-  const manages = me.isOperator || me.accounts.has(job.account);
-  if (job.end_usec || job.state === "COMPLETING" || !(manages || job.user === me.user)) return [];
-  if (!job.waiting) return ["Cancel"];
-  if (job.priority) return ["Hold", "Cancel"];
-  return me.isOperator || !job.held_by_admin ? ["Release", "Cancel"] : ["Cancel"];
+  const { group } = job;
+  const isArray = group && !job.service;
+  const isActive = isArray ? group.running + group.pending > 0 : !job.end_usec && job.state !== "COMPLETING";
+  if (!isActive || !(me.isOperator || me.accounts.has(job.account) || job.user === me.user)) return [];
+  /** @type {JobAction[]} */
+  const actions = [];
+  if (isArray ? group.pending > group.held : job.waiting && job.priority) actions.push("Hold");
+  if ((isArray ? group.held > 0 : job.waiting && !job.priority) && (me.isOperator || !job.held_by_admin)) actions.push("Release");
+  return [...actions, "Cancel"];
 }
 
 /** @param {NodeReply["node"]} node @returns {NodeAction[]} */

@@ -9,9 +9,10 @@ import { entryLink } from "./ui/links.js";
 const RANGES = { Hour: HOUR, Day: DAY, Week: 7 * DAY, Month: 30 * DAY, All: Number.MAX_SAFE_INTEGER };
 
 class TimeBar {
-  constructor() {
+  /** @param {HTMLElement} status says whether the page is live */
+  constructor(status) {
     /** @type {Moment} */
-    this.moment = { at: null, usec: 0, liveUsec: 0, startUsec: 0 };
+    this.moment = { at: null, usec: 0, liveUsec: 0, startUsec: 0, isPoll: false };
     this.range = { from: 0, to: 0 };
     this.isDragging = false;
     /**
@@ -26,7 +27,7 @@ class TimeBar {
     this.exact = h("input", { id: "moment", type: "datetime-local", step: 1, "aria-label": `Moment in ${zone}`, title: zone });
     this.length = h("select", { "aria-label": "Range of the slider", title: "Range of the slider" },
       Object.entries(RANGES).map(([label, usec]) => h("option", { value: usec, selected: label === "Week" }, label)));
-    this.live = button("Live", () => this.goLive(), { id: "live", title: "Follow the present ( l )" });
+    this.live = button("Go live", () => this.goLive(), { id: "live", title: "Follow the present ( l )", hidden: true });
     this.firstLabel = h("span");
     this.lastLabel = h("span");
     this.note = h("span", { id: "moment-note", class: "note" });
@@ -36,7 +37,7 @@ class TimeBar {
         button("Event ›", () => this.step("next"), { id: "next-event", title: "Next event ( ] )" })),
       this.exact,
       h("div", { class: "track" }, this.slider, h("div", { class: "ends" }, this.firstLabel, this.note, this.lastLabel)),
-      this.length, this.live);
+      this.length, this.live, status);
     this.listen();
   }
 
@@ -101,19 +102,19 @@ class TimeBar {
       this.slider.max = String(Math.max(toSeconds(this.range.to), toSeconds(this.range.from) + 1));
       this.slider.value = moment.at ? String(moment.usec / SECOND) : this.slider.max;
     }
-    this.slider.setAttribute("aria-valuetext", moment.at ? dateTime(moment.usec) : "Live");
+    this.slider.setAttribute("aria-valuetext", moment.at ? dateTime(moment.usec) : "The present");
     if (document.activeElement !== this.exact) this.exact.value = dateTime(moment.usec).replace(" ", "T");
     this.firstLabel.textContent = `${day(this.range.from)} ${clock(this.range.from).slice(0, 5)}`;
     this.lastLabel.textContent = this.range.to >= moment.liveUsec ? "now" : `${day(this.range.to)} ${clock(this.range.to).slice(0, 5)}`;
-    this.live.setAttribute("aria-pressed", String(!moment.at));
-    this.live.textContent = moment.at ? "Go live" : "Live";
+    this.live.hidden = !moment.at;
     this.element.classList.toggle("past", Boolean(moment.at));
     if ((moment.at || "") !== this.steppedTo) update(this.note, moment.at && `Viewing the past: ${duration(moment.liveUsec - moment.usec)} ago`);
   }
 }
 
-export function createTimeBar() {
-  const bar = new TimeBar();
+/** @param {HTMLElement} status */
+export function createTimeBar(status) {
+  const bar = new TimeBar(status);
   return {
     element: bar.element,
     show: bar.show.bind(bar),

@@ -6,15 +6,14 @@ interface Reply {
   warnings: { description: string }[];
 }
 
-interface ClusterReply extends Reply { name: string; user: string; generated: boolean; history_start_usec: number | null }
+interface ClusterReply extends Reply { name: string; user: string; generated: boolean; history_start_usec: number | null; time_zone: string }
 
 interface Controller {
   name: string; address: string; role: string; voter: boolean; tie_breaker: boolean; version: string;
   position: number | null; leader_since_usec: number | null;
 }
 interface ControllerProblem { controller: string; text: string; remedy?: string; fault?: boolean }
-interface ControllersReply extends Reply { has_leader: boolean; problem: string; problems: ControllerProblem[]; controllers: Controller[] }
-interface DiagReply extends Reply { statistics: Record<string, number> }
+interface ControllersReply extends Reply { has_leader: boolean; confirmed: boolean; problem: string; problems: ControllerProblem[]; controllers: Controller[] }
 
 interface CurrentGpuUse { measured: number; percent: number; idle: number; idle_sec: number }
 interface JobLabel { job_id: number; id: string; name: string; user: string; account: string; state: string }
@@ -32,38 +31,41 @@ interface Job extends JobLabel {
 interface Deadline { usec: number; cause: "time_limit" | "reservation" | "preemption" | "reclaim" }
 interface JobGroup {
   tasks: string; replicas: number; running: number; pending: number; ready: number; completed: number; failed: number; cancelled: number;
-  gpus: number; failed_tasks: string;
+  gpus: number; failed_tasks: string; size: number; held: number;
 }
+interface RerunReply extends Reply { array: number; complete: boolean; report: string }
 interface Allocation { node: string; gres?: { name: string; index?: number[]; share?: { gpu?: number }[] }[] }
 interface Holder extends JobLabel { allocations: Allocation[] }
 interface HoldersReply extends Reply { jobs: Holder[]; gpu_use: { job: number; percent?: number }[] }
-interface Budget { account: string; user: string; tres: string; limit_minutes: number; used_minutes: number; qos: string; set_aside_minutes: number }
+interface Budget { account: string; user: string; tres: string; limit_minutes: number; left_minutes: number; qos: string; partition: string }
 interface QueueReply extends Reply {
-  total: number; offset: number; running: number; pending: number; reasons: { reason: string; count: number }[]; jobs: Job[]; unfinished: Job[];
+  total: number; offset: number; running: number; pending: number; reasons: { reason: string; count: number }[]; jobs: Job[];
 }
 
 type SpanKind = "job" | "planned" | "reserved" | "drained" | "down";
 interface SpanJob extends JobLabel { cpus: number; gpus: number; cpu_list: string; gpu_indexes: number[] }
-interface Span { kind: SpanKind; node: string; from_usec: number; to_usec: number | null; label?: string; job?: SpanJob }
+interface Span { kind: SpanKind; node: string; from_usec: number; to_usec: number | null; label?: string; gpu?: number; job?: SpanJob }
 interface ChartRow { name: string; nodes: number; cpus: number; gpus: number; percent: Partial<Record<SpanKind, number[]>> }
 interface ChartReply extends Reply { from_usec: number; to_usec: number; aggregated: boolean; rows: ChartRow[]; spans: Span[] }
 interface Totals {
   running: number; pending: number; nodes: number; nodes_out: number; cpus: number; cpus_allocated: number;
-  gpus: number; gpus_allocated: number;
+  gpus: number; gpus_allocated: number; gpus_drained: number;
 }
 interface PlanReply extends ChartReply { totals: Totals }
 
 interface StateChange {
   pos: number; time_usec: number; event: string; user: string; state: string; detail: string; count: number; last_time_usec: number;
+  outage?: Outage;
 }
 interface Changes { change_count: number; changes: StateChange[] }
 interface JobReply extends Reply, Changes {
   job: Job; qos: string; exit_code: number; signal: number; memory_mib: number; imported: boolean;
-  deadline?: Deadline;
+  deadline?: Deadline; rerun_as?: number;
 }
+type Outage = "" | "down" | "drained";
 interface NodeReply extends Reply, Changes {
   node: {
-    name: string; state: string; reason: string; cpus: number; cpus_allocated: number; memory_mib: number;
+    name: string; state: string; outage: Outage; reason: string; cpus: number; cpus_allocated: number; memory_mib: number;
     memory_allocated_mib: number; gres: string; gres_used: string; gpus: number; gpus_free: number; suspect: string;
     gpu_use?: CurrentGpuUse; gpu_devices: { allocated: boolean; fault?: string }[]; gpus_reserved: string; gpu_drains: GpuDrain[]; topology: string;
   };
@@ -201,16 +203,16 @@ interface WhatIfReply extends Reply {
 
 type Params = Record<string, string | number | null | undefined>;
 type Child = Node | string | number | null | undefined | false | Child[];
-type JobAction = "Cancel" | "Hold" | "Release";
+type JobAction = "Cancel" | "Hold" | "Release" | "Rerun";
 type NodeAction = "Drain" | "Resume";
-interface Column<T> { label: Child; cell: (row: T) => Child; kind?: "number" | "wide" | "text" }
+interface Column<T> { label: Child; cell: (row: T) => Child; kind?: "number" | "wide" | "text" | "time" }
 interface Period { from: number; to: number }
 
-/** The selected moment. `at` is the API's parameter, and null while the page is live. */
-interface Moment { at: string | null; usec: number; liveUsec: number; startUsec: number }
+/** The selected moment. `at` is the API's parameter, and null while the page is live. A poll is a refresh that nobody has asked for. */
+interface Moment { at: string | null; usec: number; liveUsec: number; startUsec: number; isPoll: boolean }
 
 /** A view keeps its element while it is open. `load` fills it for a moment, and is never called concurrently. */
-interface View { title: string; element: HTMLElement; load(moment: Moment, params: URLSearchParams): Promise<void> }
+interface View { title: string; element: HTMLElement; refreshMsec?: number; load(moment: Moment, params: URLSearchParams): Promise<void> }
 
 /** A row of the timeline, and a span's place in it, in CSS pixels from the top of the first row. */
 interface PlacedRow { row: ChartRow; y: number; height: number; gpuHeight: number }

@@ -28,12 +28,12 @@ export function timelineLegend(scene) {
   const all = owners(scene);
   const named = all.filter(({ color }) => color !== "series-other").sort((a, b) => a.name.localeCompare(b.name));
   const isAggregated = scene.past.reply.aggregated || scene.future.reply.aggregated;
-  const neutral = isAggregated ? "accent" : "series-other";
+  const neutral = isAggregated ? "busy" : "series-other";
   return h("div", { class: "legends" },
     legend([
       ...named.map(({ name, color }) => [swatch(color), name]),
       ...(named.length < all.length ? [[swatch("series-other"), "others"]] : []),
-      ...(isAggregated ? [["0", swatch("accent", "ramp"), "100% of GPUs allocated (CPUs on nodes without)"]] : []),
+      ...(isAggregated ? [["0", swatch("busy", "ramp"), "100% of GPUs allocated (CPUs on nodes without)"]] : []),
     ]),
     legend([
       [swatch(neutral, "faded"), "Until time limit"],

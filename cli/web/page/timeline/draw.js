@@ -116,7 +116,7 @@ class Painter {
     for (const row of reply.rows) {
       const placed = this.scene.rows.find((other) => other.row.name === row.name);
       for (const kind of CELL_ORDER) {
-        const style = kind === "job" ? this.color("accent") : kind === "planned" ? this.color(kind) : this.hatching(kind);
+        const style = kind === "job" ? this.color("busy") : kind === "planned" ? this.color(kind) : this.hatching(kind);
         (row.percent[kind] || []).forEach((percent, i, all) => {
           if (!percent || !placed) return;
           const [left, right] = [i, i + 1].map((edge) => Math.round(this.x(reply.from_usec + (reply.to_usec - reply.from_usec) * edge / all.length)));

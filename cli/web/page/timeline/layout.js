@@ -62,6 +62,7 @@ function placeSpans(spans, { row, y, height, gpuHeight }) {
   const cpuBand = { y: y + gpuHeight, height: height - gpuHeight, busyUntil: new Array(row.cpus).fill(0) };
   return spans.flatMap((span) => {
     const job = span.job;
+    if (span.gpu !== undefined && span.gpu < row.gpus) return [{ span, y: y + span.gpu * gpuHeight / row.gpus, height: gpuHeight / row.gpus }];
     if (!job) return [{ span, y, height }];
     const band = job.gpus && gpuHeight ? gpuBand : cpuBand;
     const known = band === gpuBand ? job.gpu_indexes : parseCpuList(job.cpu_list);
@@ -73,12 +74,15 @@ function placeSpans(spans, { row, y, height, gpuHeight }) {
   });
 }
 
+/** @param {Span} span */
+const depthOf = (span) => (span.kind === "down" ? 2 : Number(Boolean(span.job)));
+
 /**
- * Jobs come last, and so are drawn on top.
+ * What comes later is drawn on top: jobs cover reservations and drains, but not the failure of their node.
  * @param {ChartReply} reply @param {PlacedRow[]} rows @returns {Layer}
  */
 function placeLayer(reply, rows) {
-  const spans = [...reply.spans].sort((a, b) => Number(Boolean(a.job)) - Number(Boolean(b.job)) || a.from_usec - b.from_usec);
+  const spans = [...reply.spans].sort((a, b) => depthOf(a) - depthOf(b) || a.from_usec - b.from_usec);
   return { reply, boxes: rows.flatMap((placed) => placeSpans(spans.filter((span) => span.node === placed.row.name), placed)) };
 }
 

@@ -1,16 +1,16 @@
 // What is under the pointer: its description, and where a click leads.
 
-import { linkTo } from "../address.js";
 import { dateTime, plural } from "../format.js";
 import { h } from "../ui/dom.js";
+import { jobAddress } from "../ui/links.js";
 
 /** @type {Record<SpanKind, string>} */
 const KIND_NAMES = { job: "Allocated", planned: "Planned", reserved: "Reserved", drained: "Drained", down: "Down" };
 
 /** @param {Span} span @param {boolean} isFuture */
-function describeSpan({ kind, node, from_usec: from, to_usec: to, label, job }, isFuture) {
+function describeSpan({ kind, node, from_usec: from, to_usec: to, label, gpu, job }, isFuture) {
   const times = h("div", { class: "muted" }, `${dateTime(from)} to ${to ? dateTime(to) : "an open end"}`);
-  if (!job) return [h("strong", {}, `${node}: ${KIND_NAMES[kind]}`), h("div", {}, label), times];
+  if (!job) return [h("strong", {}, `${node}${gpu === undefined ? "" : `, GPU ${gpu}`}: ${KIND_NAMES[kind]}`), h("div", {}, label), times];
   const gpus = job.gpu_indexes.length ? `, GPU ${job.gpu_indexes.join(", ")}` : job.gpus ? `, ${plural(job.gpus, "GPU")}` : "";
   const state = kind === "planned" ? "Expected start" : !isFuture && to ? `Ended as ${job.state}` : job.state;
   return [
@@ -43,7 +43,7 @@ export function targetAt(scene, usec, y, slack) {
   const { reply, boxes } = isFuture ? scene.future : scene.past;
   const covers = (/** @type {{y: number, height: number}} */ area) => y >= area.y && y < area.y + area.height;
   const box = boxes.filter((b) => covers(b) && usec >= b.span.from_usec - slack && usec <= (b.span.to_usec || Infinity) + slack).pop();
-  if (box) return { description: describeSpan(box.span, isFuture), address: box.span.job && linkTo(`/job/${box.span.job.job_id}`) };
+  if (box) return { description: describeSpan(box.span, isFuture), address: box.span.job && jobAddress(box.span.job.job_id, box.span.job.id) };
   const placed = scene.rows.find(covers);
   const row = reply.aggregated && placed && reply.rows.find((other) => other.name === placed.row.name);
   return row ? { description: describeCell(reply, row, usec), row } : null;

@@ -1,22 +1,34 @@
-// Actions on jobs and nodes. The buttons have no listeners of their own, so that a refresh can keep or replace them.
+// The buttons that act on jobs and nodes. They have no listeners of their own, so that a refresh can keep or replace them.
 
 import { current } from "../address.js";
-import { request } from "../api.js";
 import { familyOf, isService } from "../names.js";
 import { allowedActions, allowedNodeActions, me } from "../rights.js";
-import { button, h } from "./dom.js";
+import { showResult } from "./dialogs.js";
+import { h } from "./dom.js";
+import { actOnJob } from "./job_actions.js";
+import { actOnNode } from "./node_actions.js";
+
+/** Nobody has read a button that came under the pointer so recently. */
+const READING_MSEC = 500;
 
 /**
  * The pending tasks of an array share a row, whose list of tasks may be cut short. Its buttons act on the whole array, as do those of a group.
- * @param {Job} job
+ * @param {Job} job @returns {{kind: string, id: string}}
  */
-export function actionButtons(job) {
+function subjectOf(job) {
+  if (job.group ? !job.service : job.id.includes("_[")) return { kind: "array", id: familyOf(job) };
+  if (job.id.includes("+")) return { kind: "heterogeneous job", id: job.id.split("+")[0] };
+  return { kind: isService(job) ? "service" : "job", id: job.id };
+}
+
+/** @param {Job} job @param {JobAction[]} actions */
+export function actionButtons(job, actions = allowedActions(job)) {
   if (current().params.get("at")) return null;
-  const isArray = job.group ? !job.service : job.id.includes("_[");
-  const id = isArray ? familyOf(job) : job.id;
-  const subject = `${isArray ? "array" : isService(job) ? "service" : "job"} ${id}`;
-  return h("div", { class: "actions" }, allowedActions(job).map((action) => h("button",
-    { type: "button", "data-action": action, "data-job": id, "aria-label": `${action} ${subject}` }, action, isArray && " array")));
+  const { kind, id } = subjectOf(job);
+  return h("div", { class: "actions" }, actions.map((action) => h("button", {
+    type: "button", "data-action": action, "data-job": id, "data-kind": kind,
+    "aria-label": `${action} ${action === "Rerun" ? "the failed tasks of " : ""}${kind} ${id}`,
+  }, action === "Rerun" ? "Rerun failed tasks" : [action, kind === "array" && " array"])));
 }
 
 /** @param {NodeReply["node"]} node */
@@ -31,77 +43,56 @@ export function gpuButton(node, gpus, action, reason = "") {
   }, label));
 }
 
-/** @param {HTMLDialogElement} dialog @returns {Promise<string>} its return value */
-function showDialog(dialog) {
-  document.body.append(dialog);
-  dialog.showModal();
-  return new Promise((resolve) => dialog.addEventListener("close", () => {
-    dialog.remove();
-    resolve(dialog.returnValue);
-  }));
-}
-
 /**
- * Resolves to the chosen label; to "" after Escape. The first choice has the focus.
- * @param {string} title @param {string} text @param {string[]} choices @returns {Promise<string>}
+ * Gives a function that tells whether a refresh has just put another button under the resting pointer.
+ * @param {HTMLElement} parent
  */
-export function ask(title, text, choices) {
-  const dialog = h("dialog", { class: "card", "aria-label": title }, h("h2", {}, title), h("p", {}, text));
-  dialog.append(h("div", { class: "actions" }, choices.map((label, i) => button(label, () => dialog.close(label), { class: i > 0 && "primary" }))));
-  return showDialog(dialog);
-}
-
-/**
- * Resolves to "" if the user declines.
- * @param {string} label @param {string} effect @param {string} proposed
- */
-function askForReason(label, effect, proposed) {
-  const input = h("input", { name: "reason", value: proposed, required: true, pattern: ".*\\S.*", autocomplete: "off" });
-  const dialog = h("dialog", { class: "card", "aria-label": label });
-  const form = h("form", { class: "view" }, h("h2", {}, `${label}?`), h("p", {}, effect),
-    h("label", { class: "field" }, "Reason", input),
-    h("div", { class: "actions" }, button("Keep in service", () => dialog.close("")), h("button", { class: "primary" }, "Drain")));
-  form.addEventListener("submit", (event) => {
-    event.preventDefault();
-    dialog.close(input.value.trim());
+function watchPointer(parent) {
+  /** @type {{x: number, y: number, label: string | null, changedMsec: number} | null} */
+  let pointer = null;
+  const labelOf = (/** @type {EventTarget | null} */ target) => (target instanceof HTMLButtonElement ? target.getAttribute("aria-label") : null);
+  parent.addEventListener("pointermove", ({ clientX: x, clientY: y, target }) => {
+    pointer = { x, y, label: labelOf(target), changedMsec: -Infinity };
   });
-  dialog.append(form);
-  return showDialog(dialog);
-}
-
-/** @param {string} action @param {string} job @param {string} label */
-async function actOnJob(action, job, label) {
-  const path = `/slurm/v0.0.41/job/${encodeURIComponent(job)}`;
-  if (action !== "Cancel") await request("POST", path, {}, { hold: action === "Hold" });
-  else if (await ask(`${label}?`, "All its running tasks are stopped, and unsaved work is lost.", ["Keep", label]) === label) await request("DELETE", path);
-}
-
-/** @param {DOMStringMap} data of the button; without `gpus` it acts on the whole node @param {string} label */
-async function actOnNode({ action, node = "", gpus, reason: proposed = "" }, label) {
-  const path = `/slurm/v0.0.41/node/${encodeURIComponent(node)}`;
-  if (action === "Drain") {
-    const effect = gpus ? "A job that holds it goes on, and the node's other GPUs stay in use." : "Its jobs go on, and no new ones start there.";
-    const reason = await askForReason(label, effect, proposed);
-    if (reason) await request("POST", path, {}, { state: ["DRAIN"], reason, gpus });
-  } else if (await ask(`${label}?`, "Jobs can then start there at once.", ["Keep out of service", "Resume"]) === "Resume") {
-    await request("POST", path, {}, { state: ["RESUME"], gpus });
-  }
+  new MutationObserver(() => {
+    if (!pointer || !pointer.label) return;
+    const label = labelOf(document.elementFromPoint(pointer.x, pointer.y));
+    if (label && label !== pointer.label) Object.assign(pointer, { label, changedMsec: performance.now() });
+  }).observe(parent, { childList: true, subtree: true });
+  return () => pointer !== null && performance.now() - pointer.changedMsec < READING_MSEC;
 }
 
 /** @param {HTMLButtonElement} pressed */
 async function perform(pressed) {
-  const { action = "", job = "", node } = pressed.dataset;
   const label = pressed.getAttribute("aria-label") || "";
   try {
-    await (node ? actOnNode(pressed.dataset, label) : actOnJob(action, job, label));
+    await (pressed.dataset.node ? actOnNode(pressed.dataset, label) : actOnJob(pressed.dataset, label));
   } catch (error) {
-    await ask(`${label}: the request failed`, /** @type {Error} */ (error).message, ["Close"]);
+    showResult(`${label}: ${/** @type {Error} */ (error).message}`, true);
   }
 }
 
-/** @param {HTMLElement} parent @param {() => void} refresh */
+/**
+ * One action runs at a time, and the second click of a double click is none.
+ * @param {HTMLElement} parent @param {() => void} refresh
+ */
 export function listenForActions(parent, refresh) {
-  parent.addEventListener("click", ({ target }) => {
-    if (target instanceof HTMLButtonElement && target.dataset.action) perform(target).then(refresh);
+  const hasJustChanged = watchPointer(parent);
+  /** @type {string | null} */
+  let running = null;
+  parent.addEventListener("click", async ({ target, detail: clicks }) => {
+    if (!(target instanceof HTMLButtonElement) || !target.dataset.action || clicks > 1) return;
+    if (running) {
+      showResult(`${running}: still waiting for the cluster.`);
+    } else if (clicks === 1 && hasJustChanged()) {
+      showResult("The button changed just as you clicked, so nothing was done.", true);
+    } else {
+      running = target.getAttribute("aria-label");
+      parent.classList.add("acting");
+      await perform(target);
+      parent.classList.remove("acting");
+      running = null;
+      refresh();
+    }
   });
 }

@@ -1,10 +1,14 @@
 // What an event changed, and the changes of state of a job or node.
 
 import { count, dateTime } from "../format.js";
+import { inBrowserZone } from "../zone.js";
 import { h } from "./dom.js";
 import { eventTitle } from "./event_names.js";
 import { entryLink, jobLink, momentLink, nodesLink } from "./links.js";
-import { badge, card, emptyState, table } from "./parts.js";
+import { badge, card, emptyState, nodeBadge, table } from "./parts.js";
+
+/** The log has states of its own for single GPUs. The page shows those that scontrol was given. */
+const GPU_STATES = new Map([["DRAIN_GPUS", "DRAIN"], ["RESUME_GPUS", "RESUME"]]);
 
 /** @param {EventChange} change */
 export function changeSubject({ object, name, job_id: id, job_user: user, job_name: jobName }) {
@@ -15,8 +19,8 @@ export function changeSubject({ object, name, job_id: id, job_user: user, job_na
 /** @param {EventChange} change */
 export const changeSettings = (change) => change.settings.map(({ name, value, old }) => h("span", { class: "setting" },
   h("span", { class: "muted" }, `${name} `),
-  old !== undefined && [h("del", {}, old === null ? "unset" : old), " → "],
-  value === null ? "unset" : value));
+  old !== undefined && [h("del", {}, old === null ? "unset" : inBrowserZone(old)), " → "],
+  value === null ? "unset" : inBrowserZone(name === "State" && GPU_STATES.get(value) || value)));
 
 /** @param {StateChange} change */
 const describeCause = ({ event, user }) => eventTitle(event) + (user ? ` by ${user}` : "");
@@ -31,7 +35,7 @@ export function stateChangesCard({ changes, change_count: total }, job) {
   return card("Changes of state",
     table([
       { label: "Time", cell: (change) => momentLink(change.pos, change.time_usec) },
-      { label: "State", cell: (change) => badge(change.state) },
+      { label: "State", cell: (change) => (job ? badge(change.state) : nodeBadge(change)) },
       { label: "Detail", cell: (change) => change.detail, kind: "text" },
       { label: "Cause", cell: (change) => [entryLink(change.pos, change.time_usec, describeCause(change), job), repeats(change)], kind: "wide" },
     ], changes),

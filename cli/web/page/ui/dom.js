@@ -66,9 +66,29 @@ function patchChildren(parent, model) {
 }
 
 /**
+ * What makes a link or a button the same one after a refresh.
+ * @param {Element} element
+ */
+const identityOf = (element) => [element.tagName, element.getAttribute("aria-label") || element.getAttribute("href"), element.className].join();
+
+/**
+ * The focus follows its link or button to another row. If that is gone, it stays nearby, and never passes to another button.
+ * @param {Element} parent @param {string} identity @param {Element | null} area that could take the focus, around the element
+ */
+function restoreFocus(parent, identity, area) {
+  if (document.activeElement && identityOf(document.activeElement) === identity) return;
+  const same = [...parent.querySelectorAll("a[href], button, [tabindex]")].find((element) => identityOf(element) === identity);
+  const target = same || (area && area.isConnected ? area : parent.closest("main"));
+  if (target instanceof HTMLElement) target.focus({ preventScroll: true });
+}
+
+/**
  * Sets the content of PARENT. The children must not have event listeners: equal old nodes stay.
  * @param {Element} parent @param {Child[]} children
  */
 export function update(parent, ...children) {
+  const focused = document.activeElement !== parent && parent.contains(document.activeElement) ? document.activeElement : null;
+  const [identity, area] = focused ? [identityOf(focused), focused.closest("[tabindex]")] : ["", null];
   patchChildren(parent, h("div", {}, children));
+  if (focused) restoreFocus(parent, identity, area);
 }

@@ -1,10 +1,10 @@
 // The kinds of events in plain words.
 
 const TITLES = new Map(Object.entries({
-  attempt_ended: "The run ended on a node",
+  attempt_ended: "A run ended",
   config_set: "Configuration loaded",
   decided: "Scheduler's decision",
-  errand_done: "A node finished a request",
+  errand_done: "A request was finished",
   founded: "Cluster created",
   job_hold: "Held or released",
   job_requeue: "Requeued",
@@ -16,6 +16,7 @@ const TITLES = new Map(Object.entries({
   node_registered: "The node reported its hardware and health",
   node_update: "Node changed",
   nodes_heard: "Contact with nodes changed",
+  steps_reported: "A job's progress or use changed",
   tick: "A timer expired",
   time_limit_reached: "The time limit was reached",
   tokens_revoked: "Tokens revoked",

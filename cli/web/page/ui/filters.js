@@ -25,7 +25,7 @@ export function createFilters(fields, action = "") {
   const element = h("form", { class: "filters" },
     fields.map((field, i) => h("label", { class: "field" }, field.label, controls[i])),
     action && h("button", { class: "primary" }, action));
-  const values = () => ({ offset: null, ...Object.fromEntries(controls.map((control) => [control.name, control.value.trim()])) });
+  const values = () => ({ offset: null, active_offset: null, ...Object.fromEntries(controls.map((control) => [control.name, control.value.trim()])) });
   let timer = 0;
   let shown = "";
 

@@ -21,7 +21,7 @@ const MODES = { state: "State", team: "Team", use: "Use", home: "Home" };
 
 /** @type {Record<GpuState, Look>} */
 const STATES = {
-  allocated: { label: "Allocated", color: "series-1" },
+  allocated: { label: "Allocated", color: "busy" },
   free: { label: "Free", color: "good", pattern: "hollow" },
   reserved: { label: "Reserved", color: "reserved", pattern: "hatched" },
   unavailable: { label: "Not available", color: "series-other", pattern: "hatched" },
@@ -37,8 +37,8 @@ const BORROWED = { label: "In use, on nobody's home", color: "series-other", pat
 const OTHER_TEAMS = { label: "Other teams", color: "series-other" };
 /** Each begins at this mean utilization of the job's GPUs, in percent. */
 const USES = [
-  { from: 75, label: "75% or more", color: "use-high" }, { from: 25, label: "25 to 74%", color: "series-1" },
-  { from: 1, label: "1 to 24%", color: "use-low" }, { from: 0, label: "Idle", color: "series-2" },
+  { from: 75, label: "75% or more", color: "use-high" }, { from: 25, label: "25 to 74%", color: "busy" },
+  { from: 1, label: "1 to 24%", color: "use-low" }, { from: 0, label: "Idle", color: "idle" },
 ];
 
 /** @param {URLSearchParams} params */
@@ -112,6 +112,7 @@ function createHomePainter(quotas, holdings) {
     for (const node of expandHosts(homes || "")) owners.set(node, [owner, ...(owners.get(node) || [])]);
   }
   return (node, gpu) => {
+    if (["drained", "down", "fault"].includes(gpu.state)) return STATES[gpu.state];
     const here = owners.get(node);
     const holding = holdings.get(`${node}:${gpu.index}`);
     if (!here) return holding ? BORROWED : NO_HOME;
@@ -128,7 +129,7 @@ function createPainter(mode, holdings, quotas) {
   return (node, gpu) => {
     const holding = holdings.get(`${node}:${gpu.index}`);
     const state = holding && gpu.state === "free" ? "allocated" : gpu.state; // A job has a share of it.
-    if (mode === "state" || (state !== "allocated" && state !== "draining")) return STATES[state];
+    if (mode === "state" || state !== "allocated") return STATES[state];
     if (!holding) return PRIVATE;
     const { job, use } = holding;
     if (mode === "team") return teams.get(job.account || job.user);

@@ -1,11 +1,11 @@
 // What the lists of jobs show of a job, or of a whole array or service.
 
 import { linkTo } from "../address.js";
-import { NONE, SECOND, count, duration, plural } from "../format.js";
-import { familyOf, isPlainWord, isService, taskCount } from "../names.js";
+import { NONE, SECOND, count, dateTime, duration, plural } from "../format.js";
+import { familyOf, isPlainWord, isService } from "../names.js";
 import { me } from "../rights.js";
 import { h } from "./dom.js";
-import { jobLink, nodesLink } from "./links.js";
+import { jobAddress, jobLink, nodesLink } from "./links.js";
 import { badge, borrowingNote, idleNote, stackedBar } from "./parts.js";
 
 export const DEADLINE_CAUSES = {
@@ -13,37 +13,36 @@ export const DEADLINE_CAUSES = {
   reclaim: "because what it has borrowed is reclaimed",
 };
 
-/** @param {Job} job @param {string} path of the list that shows an array's tasks */
-export function idCell(job, path) {
+/** @param {Job} job @param {Child} label */
+const arrayLink = (job, label) => h("a", { href: linkTo(`/array/${familyOf(job)}`), title: "List its tasks" }, label);
+
+/** @param {Job} job */
+export function idCell(job) {
   if (!job.group) return jobLink(job.job_id, job.id);
-  if (job.service) return jobLink(job.service);
-  return h("a", { href: linkTo(path, { search: familyOf(job), period: path === "/jobs" ? "month" : null }), title: "List its tasks" }, `${familyOf(job)}_*`);
+  return job.service ? jobLink(job.service) : arrayLink(job, `${familyOf(job)}_*`);
 }
 
 /** @param {Job} job @param {JobGroup} group */
 function failedTasks(job, group) {
   const tasks = group.failed_tasks.split(" ").filter(Boolean);
-  const isCut = tasks.length < group.failed && job.user === me.user;
   return group.failed > 0 && h("span", {}, h("strong", { class: "worse" }, `${count(group.failed)} failed:`),
     tasks.map((task, i) => [i ? ", " : " ", h("a", { href: linkTo(`/job/${familyOf(job)}_${task}`) }, task)]),
-    isCut && [", … ", h("a", { href: linkTo("/jobs", { search: familyOf(job), failed: "true", period: "month" }) }, "all")]);
+    tasks.length < group.failed && [", … ", arrayLink(job, "all")]);
 }
 
 /** @param {Job} job @param {JobGroup} group */
-function arrayProgress(job, group) {
-  const { running, pending, completed, failed, cancelled } = group;
-  const size = taskCount(group.tasks);
-  const ended = size - running - pending;
-  const counts = Object.entries({ running, pending, cancelled }).filter(([, number]) => number).map(([state, number]) => `${count(number)} ${state}`);
+export function arrayProgress(job, group) {
+  const { size, running, pending, held, completed, failed, cancelled } = group;
+  const counts = Object.entries({ running, pending: pending - held, held, cancelled })
+    .filter(([, number]) => number).map(([state, number]) => `${count(number)} ${state}`);
   return h("div", { class: "progress" },
-    h("span", {}, `${count(ended)} of ${plural(size, "task")} ended`),
+    failedTasks(job, group),
+    h("span", {}, `${count(completed + failed + cancelled)} of ${plural(size, "task")} ended`),
     stackedBar([
-      { share: completed / size, color: "good" }, { share: failed / size, color: "down" },
-      // These were cancelled, or their results are not among the rows of this view.
-      { share: (ended - completed - failed) / size, color: "series-other" }, { share: running / size, color: "series-1" },
+      { share: failed / size, color: "down" }, { share: completed / size, color: "good" },
+      { share: cancelled / size, color: "series-other" }, { share: running / size, color: "busy" },
     ]),
-    counts.length > 0 && h("span", { class: "muted hint" }, counts.join(", ")),
-    failedTasks(job, group));
+    counts.length > 0 && h("span", { class: "muted hint" }, counts.join(", ")));
 }
 
 /** @param {Job} service @param {number} ready @param {number} wanted */
@@ -68,9 +67,12 @@ export function stateCell(job) {
  */
 export function placeCell(job) {
   if (job.group && job.service && job.priority) return NONE; // A service waits only if it is held.
-  if (job.waiting) return h("a", { href: linkTo(`/job/${job.job_id}`), title: "Why it does not start" }, job.reason);
+  if (job.waiting) return h("a", { href: jobAddress(job.job_id, job.id), title: "Why it does not start" }, job.reason);
   return job.nodes && !job.group ? nodesLink(job.nodes) : NONE;
 }
+
+/** @param {Job} job */
+export const expectedStart = ({ planned_start_usec: start, start_is_rough: isRough }) => [dateTime(start), start && isRough ? " (rough)" : ""];
 
 /**
  * A group has the GPUs of its running jobs.

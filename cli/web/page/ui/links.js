@@ -4,8 +4,17 @@ import { atEntry, linkTo, linkWith } from "../address.js";
 import { dateTime } from "../format.js";
 import { h } from "./dom.js";
 
+/**
+ * A task is named by its index, because its job ID may be that of the whole array. Of several tasks, this is the first.
+ * @param {number} id @param {string} label @param {Params} params
+ */
+export function jobAddress(id, label, params = {}) {
+  const task = /^(\d+)_\[?(\d+)/.exec(label);
+  return linkTo(`/job/${task ? `${task[1]}_${task[2]}` : id}`, params);
+}
+
 /** @param {number} id @param {string} label @param {Params} params */
-export const jobLink = (id, label = String(id), params = {}) => h("a", { href: linkTo(`/job/${id}`, params) }, label);
+export const jobLink = (id, label = String(id), params = {}) => h("a", { href: jobAddress(id, label, params) }, label);
 
 /**
  * One node has a page, and several have a timeline.

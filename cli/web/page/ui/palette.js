@@ -2,7 +2,7 @@
 
 const SERIES = 9;
 
-export class Palette {
+class Palette {
   constructor() {
     /** @type {Map<string, string>} */
     this.colors = new Map();

@@ -1,16 +1,20 @@
 // The building blocks of the views.
 
-import { current, linkWith } from "../address.js";
+import { current, linkTo, linkWith } from "../address.js";
 import { ApiError } from "../api.js";
-import { count } from "../format.js";
+import { count, plural } from "../format.js";
 import { me } from "../rights.js";
 import { h, styled } from "./dom.js";
 
-/** @type {[RegExp, string][]} */
+/**
+ * In every view, red is a failure, amber waits or is withdrawn, blue is in use, and green is free or has gone well.
+ * @type {[RegExp, string][]}
+ */
 const TONES = [
   [/FAIL|DOWN|TIMEOUT|OUT_OF|DEADLINE|DENIED|NEVER|FAULT|SUSPECT/i, "bad"],
-  [/PENDING|EXPEDITING|REQUEUED|DRAIN|SUSPENDED|STOPPED|HOLD|PREEMPTED|CANDIDATE|WARNING/i, "warn"],
-  [/RUNNING|LEADER|ALLOCATED|MIXED/i, "good"],
+  [/PENDING|EXPEDITING|REQUEUE|DRAIN|SUSPENDED|STOPPED|HOLD|PREEMPTED|CANDIDATE|WARNING/i, "warn"],
+  [/RUNNING|ALLOCATED|MIXED/i, "busy"],
+  [/^(COMPLETED|IDLE|FREE|IN_SERVICE|UP|LEADER)$/i, "good"],
 ];
 
 /** @param {string} state */
@@ -18,6 +22,27 @@ export function badge(state) {
   const tone = TONES.find(([pattern]) => pattern.test(state));
   return h("span", { class: `badge ${tone ? tone[1] : ""}` }, state);
 }
+
+/**
+ * The server says whether a node is out of service. Its state can hide that, as in MIXED+NOT_RESPONDING, or seem to say so, as in POWERED_DOWN.
+ * @param {{state: string, outage?: Outage, gpu_drains?: GpuDrain[], gpu_devices?: {fault?: string}[]}} node
+ */
+export function nodeBadge({ state, outage, gpu_drains: drains = [], gpu_devices: devices = [] }) {
+  const faults = devices.filter(({ fault }) => fault).length;
+  const tag = (/** @type {string} */ tone, /** @type {string} */ text) => h("span", { class: `badge ${tone}` }, text);
+  if (outage) return tag(outage === "down" ? "bad" : "warn", state);
+  return [
+    /POWER/.test(state) || faults + drains.length > 0 && state === "IDLE" ? tag("", state) : badge(state),
+    faults > 0 && [" ", tag("bad", plural(faults, "GPU fault"))], drains.length > 0 && [" ", tag("warn", `${plural(drains.length, "GPU")} drained`)],
+  ];
+}
+
+/**
+ * The search leads straight to the job with a number, which may have been meant as a name.
+ * @param {string} id @param {URLSearchParams} params
+ */
+export const nameSearchHint = (id, params) => params.has("searched") && h("p", { class: "muted" },
+  h("a", { id: "search-names", href: linkTo(`/search/${encodeURIComponent(id)}`, { names: "true" }) }, `Search for the name ${id} instead`));
 
 export const borrowingNote = () => (
   h("span", { class: "muted", title: "It is not wholly on its account's home nodes" }, " borrowing, can be reclaimed"));

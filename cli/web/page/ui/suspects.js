@@ -1,18 +1,14 @@
 // Nodes and GPUs on which jobs fail more often than chance, as other views mention them.
 
-import { get } from "../api.js";
-import { DAY, count, plural, toSeconds } from "../format.js";
+import { count, plural } from "../format.js";
 import { gpuIndexes, isDrained } from "../gpus.js";
+import { loadSuspects } from "../suspect_list.js";
 import { gpuButton } from "./actions.js";
 import { h } from "./dom.js";
 import { nodesLink } from "./links.js";
 import { command } from "./parts.js";
 
-const PERIOD = 30 * DAY;
 const REFRESH_MSEC = 300000;
-
-/** The last answer, which all views share because the search reads a month of job records. */
-const latest = { at: /** @type {string | null} */ (null), untilMsec: 0, list: /** @type {Suspect[]} */ ([]) };
 
 /** Loads the suspects beside the rest of a view, which neither waits for them nor fails without them. */
 export class Suspects {
@@ -20,25 +16,26 @@ export class Suspects {
   constructor(redraw) {
     this.redraw = redraw;
     /** @type {Moment | null} */
-    this.moment = null;
+    this.wanted = null;
+    /** @type {Suspect[]} */
+    this.list = [];
     this.isLoading = false;
-  }
-
-  get list() {
-    return this.moment && this.moment.at === latest.at ? latest.list : [];
   }
 
   /** @param {Moment} moment */
   async refresh(moment) {
-    this.moment = moment;
-    if (this.isLoading || (moment.at === latest.at && performance.now() < latest.untilMsec)) return;
+    if (this.wanted && moment.at !== this.wanted.at) this.list = [];
+    this.wanted = moment;
+    if (this.isLoading) return;
     this.isLoading = true;
-    /** @type {SuspectsReply | null} */
-    const reply = await get("suspects", { from: toSeconds(moment.usec - PERIOD), to: toSeconds(moment.usec) + 1 }).catch(() => null);
+    const reply = await loadSuspects(moment, REFRESH_MSEC).catch(() => null);
     this.isLoading = false;
-    Object.assign(latest, { at: moment.at, untilMsec: performance.now() + REFRESH_MSEC, list: reply ? reply.suspects : [] });
-    this.redraw();
-    this.refresh(this.moment);
+    if (this.wanted.at !== moment.at) {
+      this.refresh(this.wanted);
+    } else if (reply && reply.suspects !== this.list) {
+      this.list = reply.suspects;
+      this.redraw();
+    }
   }
 }
 

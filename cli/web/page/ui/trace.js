@@ -1,20 +1,16 @@
 // The trace of a scheduling decision: why this job, these nodes and these victims.
 
-import { linkTo } from "../address.js";
 import { get } from "../api.js";
 import { dateTime, plural } from "../format.js";
 import { h, update } from "./dom.js";
-import { entryLink, nodesLink } from "./links.js";
+import { entryLink, jobLink, nodesLink } from "./links.js";
 
 /** @type {["order" | "placement" | "gpus" | "victims", string][]} */
 const SECTIONS = [["order", "Why this job"], ["placement", "Why these nodes"], ["gpus", "Why these GPUs"], ["victims", "Why these victims"]];
 const TIME_IN_TEXT = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d/;
 
-/**
- * A task gets its own ID only as it starts.
- * @param {TraceJob} job
- */
-const linkedJob = ({ job_id: id, id: label }) => h("a", { href: linkTo(`/job/${/^\d+_\d+$/.test(label) ? label : id}`) }, label);
+/** @param {TraceJob} job */
+const linkedJob = (job) => jobLink(job.job_id, job.id);
 
 /** @param {TraceFact} fact */
 function subject({ nodes, node_count: nodeCount, jobs, job_count: jobCount }) {

@@ -15,7 +15,7 @@ const resource = (tres) => RESOURCES.get(tres) || tres;
 /** @param {string} label @param {string} value @param {string} remark @param {number} share that is used */
 const tile = (label, value, remark, share) => h("div", { class: "card" }, h("dt", {}, label),
   h("dd", {}, h("strong", {}, value), " ", h("span", { class: "muted" }, remark),
-    stackedBar([{ share: Math.min(share, 1), color: share >= 1 ? "drained" : "series-1" }])));
+    stackedBar([{ share: Math.min(share, 1), color: share >= 1 ? "drained" : "busy" }])));
 
 /** @param {Quota} quota */
 function quotaTile(quota) {
@@ -27,9 +27,9 @@ function quotaTile(quota) {
 }
 
 /** @param {Budget} budget */
-function budgetTitle({ account, user, qos }) {
+function budgetTitle({ account, user, qos, partition }) {
   if (qos) return `Budget of QOS ${qos}`;
-  return user ? `Your budget in ${account}` : `Budget of ${account}`;
+  return user ? `Your budget in ${account}${partition ? ` on partition ${partition}` : ""}` : `Budget of ${account}`;
 }
 
 /** @param {string} tres */
@@ -40,10 +40,9 @@ function budgetUnit(tres) {
 
 /** @param {Budget} budget */
 function budgetTile(budget) {
-  const limit = budget.limit_minutes;
-  const taken = budget.used_minutes + budget.set_aside_minutes;
+  const { limit_minutes: limit, left_minutes: left } = budget;
   return tile(`${budgetTitle(budget)}: ${budgetUnit(budget.tres)}-hours`,
-    `${hours(60 * Math.max(limit - taken, 0))} left`, `of ${hours(60 * limit)}`, limit ? taken / limit : 1);
+    `${hours(60 * left)} left`, `of ${hours(60 * limit)}`, limit ? 1 - left / limit : 1);
 }
 
 /** @param {string | null} at @returns {Promise<{quotas: Quota[], budgets: Budget[]}>} */

@@ -1,20 +1,22 @@
 // What needs attention, worst first, and below it the evidence: the controllers and the faults of a period.
+// The period selects only that last report, and no concern.
 
-import { get, getIfAllowed, throttled } from "../api.js";
+import { SLOW_REFRESH_MSEC, cached, get, getIfAllowed } from "../api.js";
 import { count, dateTime } from "../format.js";
+import { loadSuspects } from "../suspect_list.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters, periodField, selectedPeriod } from "../ui/filters.js";
 import { badge, emptyState, heading, pager, table } from "../ui/parts.js";
 import { KINDS, controllerConcerns, jobConcerns, nodeConcerns } from "./concerns.js";
-import { controllerCards } from "./controllers.js";
-import { faultCards } from "./faults.js";
+import { controllerCard } from "./controllers.js";
+import { faultCards, suspectsCard } from "./faults.js";
 
 const PAGE_SIZE = 50;
 const IDLE_JOBS_MAX = 5;
 
 /** @param {import("./concerns.js").Concern[]} concerns @param {number} asked the offset */
 function concernList(concerns, asked) {
-  if (!concerns.length) return emptyState("Nothing that you may see needs attention");
+  if (!concerns.length) return h("div", { class: "claim" }, emptyState("Nothing that you may see needs attention"));
   const order = Object.keys(KINDS);
   const offset = asked > 0 && asked < concerns.length ? asked : 0;
   concerns.sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));
@@ -36,37 +38,36 @@ export function attentionView() {
   const title = h("div", {}, heading("Needs attention"));
   const list = h("section", { id: "attention", class: "card" });
   const controllers = h("div", { class: "view" });
+  const evidence = h("div", { id: "suspects" });
   const faults = h("div", { id: "faults", class: "view" });
   /** @type {Suspect[]} */
   let suspects = [];
-  const loadFaults = throttled(async (moment) => {
-    const period = selectedPeriod(field, moment);
-    /** @type {SuspectsReply} */
-    const found = await get("suspects", period);
-    suspects = found.suspects;
-    update(faults, faultCards(await get("interruptions", period), found));
-  });
+  const loadInterruptions = cached((moment) => get("interruptions", selectedPeriod(field, moment)), SLOW_REFRESH_MSEC);
   return {
     title: "Needs attention",
-    element: h("div", { class: "view" }, title, list, controllers,
+    element: h("div", { class: "view" }, title, list, controllers, evidence,
       h("div", { class: "title-row" }, h("h2", {}, "Runs that faults, preemption and hangs ended"), filters.element), faults),
     async load(moment, params) {
       const { at } = moment;
       filters.show();
-      /** @type {[ControllersReply, DiagReply, NodesReply | null, QueueReply]} */
-      const [reply, diag, nodes, queue] = await Promise.all([
-        get("controllers", { at }), get("/slurm/v0.0.41/diag", { at }), getIfAllowed("nodes", { at, all: "true" }),
+      /** @type {[ControllersReply, NodesReply | null, QueueReply]} */
+      const [reply, nodes, queue] = await Promise.all([
+        get("controllers", { at }), getIfAllowed("nodes", { at, all: "true", problems: "true" }),
         get("queue", { at, sort: "-idle", limit: IDLE_JOBS_MAX }),
       ]);
       const draw = () => {
         const concerns = [...(at ? [] : controllerConcerns(reply)), ...nodeConcerns(nodes ? nodes.nodes : [], suspects), ...jobConcerns(queue)];
-        update(title, heading("Needs attention", `${count(concerns.length)} in all${at ? ` at ${dateTime(moment.usec)}` : ""}, the worst first`));
+        update(title, heading("Needs attention",
+          concerns.length > 0 && `${count(concerns.length)} in all${at ? ` at ${dateTime(moment.usec)}` : ""}, the worst first`));
         update(list, concernList(concerns, Number(params.get("offset"))));
       };
       draw();
-      update(controllers, controllerCards(reply, diag));
-      await loadFaults(moment, params);
+      update(controllers, controllerCard(reply));
+      const found = await loadSuspects(moment, SLOW_REFRESH_MSEC);
+      suspects = found.suspects;
       draw();
+      update(evidence, suspectsCard(found));
+      update(faults, faultCards(await loadInterruptions(moment)));
     },
   };
 }

@@ -31,12 +31,12 @@ const STUCK_REASONS = new Map(Object.entries({
 }));
 
 /** @param {ControllersReply} reply @returns {Concern[]} */
-export function controllerConcerns({ has_leader: hasLeader, problem, problems, controllers }) {
+export function controllerConcerns({ confirmed, problem, problems, controllers }) {
   const doctor = ["Run ", command("muster doctor"), " on a controller."];
   /** @type {Concern[]} */
   const concerns = problems.map(({ controller, text, remedy, fault }) => (
     { kind: fault ? "controllerFault" : "controllerWarning", text: `Controller ${controller}: ${text}`, remedy: remedy || doctor }));
-  if (!hasLeader) concerns.push({ kind: "noLeader", text: `The controllers have no leader. ${problem}`, remedy: doctor });
+  if (!confirmed) concerns.push({ kind: "noLeader", text: `The controllers have no leader. ${problem}`, remedy: doctor });
   else if (problem && !problems.some(({ fault }) => fault)) concerns.push({ kind: "controllerWarning", text: problem, remedy: doctor });
   for (const { name } of controllers.filter(({ role }) => role === "down")) {
     concerns.push({ kind: "controllerFault", text: `Controller ${name} is down.`, remedy: ["On its host, run ", command("systemctl status musterd")] });

@@ -1,13 +1,13 @@
-// The controllers, and the scheduler's counters.
+// The controllers.
 
 import { NONE, count, dateTime } from "../format.js";
 import { h } from "../ui/dom.js";
-import { badge, card, facts, table } from "../ui/parts.js";
+import { badge, card, table } from "../ui/parts.js";
 
 /** @param {ControllersReply} reply */
-function verdict({ controllers, problem, has_leader: hasLeader }) {
+function verdict({ controllers, problem, confirmed }) {
   const down = controllers.filter((controller) => controller.role === "down").map((controller) => controller.name);
-  if (!hasLeader) return h("p", { class: "notice bad" }, `The controllers have no leader, so nothing can be submitted or scheduled. ${problem}`);
+  if (!confirmed) return h("p", { class: "notice bad" }, `The controllers have no leader, so nothing can be submitted or scheduled. ${problem}`);
   if (down.length) return h("p", { class: "notice warn" }, `The cluster works, without ${down.join(", ")}. ${problem}`);
   return h("p", { class: `notice ${problem ? "warn" : "good"}` }, problem || "All controllers are up, and one of them leads.");
 }
@@ -26,18 +26,10 @@ function controllerTable(controllers) {
   ], controllers);
 }
 
-/** @param {ControllersReply} reply @param {DiagReply} diag */
-export function controllerCards(reply, { statistics }) {
-  const leader = reply.controllers.find((controller) => controller.leader_since_usec);
+/** @param {ControllersReply} reply */
+export function controllerCard(reply) {
+  const leader = reply.confirmed && reply.controllers.find((controller) => controller.leader_since_usec);
   const byName = [...reply.controllers].sort((a, b) => a.name.localeCompare(b.name));
-  const counter = (/** @type {string} */ name) => count(statistics[name] || 0);
-  return [
-    h("div", { id: "controllers" }, card("Controllers now", verdict(reply), controllerTable(byName))),
-    card("Leader and counters", facts([
-      ["Leader", leader ? leader.name : NONE], ["Since", leader && dateTime(leader.leader_since_usec)],
-      ["Log position", count(reply.meta.as_of.position)], ["Scheduling cycles", counter("schedule_cycle_total")],
-      ["Jobs submitted", counter("jobs_submitted")], ["Started", counter("jobs_started")], ["Backfilled", counter("bf_backfilled_jobs")],
-      ["Completed", counter("jobs_completed")], ["Failed", counter("jobs_failed")], ["Cancelled", counter("jobs_canceled")],
-    ])),
-  ];
+  return h("div", { id: "controllers", class: reply.confirmed && "claim" }, card("Controllers now", verdict(reply), controllerTable(byName),
+    leader && h("p", { class: "muted" }, `${leader.name} became the leader at ${dateTime(leader.leader_since_usec)}.`)));
 }

@@ -14,7 +14,7 @@ const TRACED_ACTIONS_MAX = 8;
 
 /** @param {LogEvent} event */
 function eventCard({ kind, cycle, user, host, by_node: node, refused, changes }) {
-  const author = node ? ` from node ${node}` : user ? ` by ${user}${host ? ` from ${host}` : ""}` : "";
+  const author = node ? ` (node ${node})` : user ? ` by ${user}${host ? ` from ${host}` : ""}` : "";
   return card(cycle ? `Decided in scheduling cycle ${cycle}` : `${eventTitle(kind)}${author}`,
     refused && h("p", { class: "notice bad" }, `Refused: ${refused.text}`),
     table([

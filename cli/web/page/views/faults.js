@@ -27,7 +27,7 @@ const interruptionsCard = (label, name, rows) => rows.length > 0 && card(`Interr
   rows.length > ROWS_MAX && h("p", { class: "muted" }, `The largest ${ROWS_MAX} of ${count(rows.length)}. muster interruptions lists all.`));
 
 /** @param {SuspectsReply} reply */
-const suspectsCard = ({ suspects, runs, failures, runs_left_out: leftOut }) => card("Suspects",
+export const suspectsCard = ({ suspects, runs, failures, runs_left_out: leftOut }) => card("Suspects of the last 30 days",
   !suspects.length ? emptyState("No node or GPU fails more often than chance") : table([
     { label: "Node", cell: (row) => nodesLink(row.node) },
     { label: "GPUs", cell: (row) => row.gpus.join(", ") || NONE },
@@ -40,16 +40,14 @@ const suspectsCard = ({ suspects, runs, failures, runs_left_out: leftOut }) => c
   h("p", { class: "muted" }, `Of ${plural(runs, "run")}, ${count(failures)} failed.`,
     leftOut > 0 && ` Left out: ${plural(leftOut, "run")} that closely followed another of the same user on the same node.`));
 
-/** @param {InterruptionsReply} total @param {SuspectsReply} suspects */
-export const faultCards = (total, suspects) => [
+/** @param {InterruptionsReply} total */
+export const faultCards = (total) => [
   tiles([
     ["Interrupted runs", count(total.runs), `(${count(total.resumed)} resumed)`],
     ["GPU-hours of those runs", gpuHours(total.gpu_hours)],
     ["GPU-hours lost", gpuHours(total.lost_gpu_hours), "(since the last checkpoints)"],
     ["Mean time to resume", wait(total.mean_resume_usec)],
-    ["Suspects", count(suspects.suspects.length)],
   ]),
-  suspectsCard(suspects),
   interruptionsCard("Node", (row) => (row.node ? nodesLink(row.node) : NONE), total.nodes),
   interruptionsCard("Account", (row) => row.account || NONE, total.accounts),
   visibilityNote(),

@@ -4,6 +4,7 @@ import { ApiError } from "../api.js";
 import { mayOpen } from "../rights.js";
 import { h } from "../ui/dom.js";
 import { emptyState, errorState } from "../ui/parts.js";
+import { arrayView } from "./array.js";
 import { attentionView } from "./attention.js";
 import { auditView } from "./audit.js";
 import { eventView } from "./event.js";
@@ -22,7 +23,7 @@ import { whatIfView } from "./whatif.js";
 const VIEWS = new Map(Object.entries({
   timeline: timelineView, queue: queueView, job: jobView, node: nodeView, event: eventView,
   usage: usageView, whatif: whatIfView, audit: auditView, attention: attentionView, jobs: myJobsView, nodes: nodesView,
-  shares: sharesView, search: searchView,
+  shares: sharesView, search: searchView, array: arrayView,
 }));
 
 /** @param {string} name @param {string} argument @returns {View} */

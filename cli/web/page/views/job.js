@@ -1,8 +1,9 @@
 // One job: what it asks for, why it waits or waited, and what happened to it.
 
+import { linkTo } from "../address.js";
 import { get } from "../api.js";
 import { SECOND, dateTime, duration, exitStatus, memory, plural } from "../format.js";
-import { isService } from "../names.js";
+import { familyOf, isService } from "../names.js";
 import { OutputPanel } from "../output/panel.js";
 import { mayReadScript, me } from "../rights.js";
 import { actionButtons } from "../ui/actions.js";
@@ -11,9 +12,10 @@ import { h, update } from "../ui/dom.js";
 import { gpuUse } from "../ui/gpu_use.js";
 import { DEADLINE_CAUSES, checkpointAge, connectCommands } from "../ui/job_cells.js";
 import { entryLink, jobLink, nodesLink } from "../ui/links.js";
-import { badge, card, command, facts, heading, IDLE_GPU_MARKS } from "../ui/parts.js";
+import { badge, card, command, facts, heading, IDLE_GPU_MARKS, nameSearchHint } from "../ui/parts.js";
 import { Suspects, jobSuspicions } from "../ui/suspects.js";
 import { TraceCard } from "../ui/trace.js";
+import { inBrowserZone } from "../zone.js";
 import { endedReplicasCard, loadEndedReplicas, replicasCard } from "./job_replicas.js";
 import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
 import { obstaclesCard, phasesNotice, stoppedNotice, waitCard } from "./job_wait.js";
@@ -83,6 +85,7 @@ function summaryCard(reply, why) {
     ["Ends by", endsBy(reply)],
     ["Last checkpoint", checkpointAge(job)],
     ["Replica of", job.service && !isService(job) && jobLink(job.service, `Service ${job.service}`)],
+    ["Task of", job.id.includes("_") && h("a", { id: "array", href: linkTo(`/array/${familyOf(job)}`) }, `Array ${familyOf(job)}`)],
     ["GPU use", job.gpu_use && gpuUse(job.gpu_use)],
     ["Started by", reply.imported ? "Slurm; the record is imported" : why && decision(why)],
     ["Nodes", job.nodes && nodesLink(job.nodes)],
@@ -90,7 +93,7 @@ function summaryCard(reply, why) {
     ["Lost work", why && lostWork(why)],
     ["Ended", job.end_usec && dateTime(job.end_usec)],
     ["Ended with", job.start_usec && job.end_usec && exitStatus(reply)],
-    ["Last failure", why && why.last_failure],
+    ["Last failure", why && inBrowserZone(why.last_failure)],
   ]));
 }
 
@@ -190,15 +193,21 @@ export function jobView(id) {
     async load(moment, params) {
       const { at, usec } = moment;
       const run = Number(params.get("run")) || null;
+      const address = location.hash;
       const reply = await loadJob(id, at);
       const { job } = reply;
+      if (job.id.startsWith(`${id}_`)) {
+        if (location.hash === address) location.replace(linkTo(`/array/${id}`, { searched: params.get("searched") }));
+        return;
+      }
+      if (job.id.includes("_[") && id.includes("_")) job.id = id; // Pending tasks share a record, and this page is about one.
       if (!reply.imported) explanation.refresh(at);
       const details = await loadRun(reply, at, run);
       const hasFailed = job.restarts > 0 || ["FAILED", "NODE_FAIL", "BOOT_FAIL"].includes(job.state);
       if (hasFailed) suspects.refresh(moment);
       /** @type {Job[] | null} */
-      const replicas = isService(job) && !job.end_usec ? (await get("queue", { at, search: job.job_id, sort: "id", limit: 1000 })).jobs : null;
-      const ended = isService(job) ? await loadEndedReplicas(job, moment) : [];
+      const replicas = isService(job) && !job.end_usec ? (await get("queue", { at, job: job.job_id, sort: "id", limit: 1000 })).jobs : null;
+      const ended = isService(job) ? await loadEndedReplicas(job, moment, params) : null;
       const key = `${job.job_id} ${job.submit_usec}`;
       if (details.has_script && mayReadScript(job) && !scripts.has(key)) {
         scripts.set(key, await get(`script/${job.job_id}`, { at }).catch((error) => (error.isTransient ? Promise.reject(error) : error)));
@@ -210,10 +219,11 @@ export function jobView(id) {
             heading([`${isService(job) ? "Service" : "Job"} ${job.id} `,
               h("span", { id: "job-name", class: "light" }, job.name), " ", !replicas && badge(job.state)]),
             actionButtons(job)),
+          nameSearchHint(id, params),
           notices(reply),
           hasFailed && details.run && jobSuspicions(suspects.list, job, details.run),
           replicas && replicasCard(job, replicas, why),
-          endedReplicasCard(ended),
+          ended && endedReplicasCard(ended),
           !reply.imported && !replicas && explanation.placeholder(job),
           why && [stoppedNotice(why), phasesNotice(why), job.waiting && !replicas && obstaclesCard(why), runsCard(why, details.run)],
           summaryCard(reply, why),

@@ -5,6 +5,7 @@ import { NONE, SECOND, count, dateTime, duration, exitStatus, memory } from "../
 import { h, svg } from "../ui/dom.js";
 import { nodesLink } from "../ui/links.js";
 import { badge, card, clipped, facts, legend, pager, swatch, table } from "../ui/parts.js";
+import { inBrowserZone } from "../zone.js";
 
 const GPU_PAGE_SIZE = 32;
 const NOT_MEASURED = "not measured";
@@ -18,7 +19,7 @@ export const runsCard = ({ runs, meta }, chosen) => runs.length > 0 && card("Run
     h("a", { href: linkWith({ run: run.run, offset: null }), title: "Show its steps and GPU use" }, `Run ${run.run}`), " ", badge(run.state), " ",
     h("span", { class: "muted" }, `${dateTime(run.start_usec)} for ${duration((run.end_usec || meta.as_of.now_usec) - run.start_usec)} on `),
     nodesLink(run.nodes),
-    h("p", {}, run.text)))));
+    h("p", {}, inBrowserZone(run.text, meta.as_of.now_usec))))));
 
 /**
  * A bar for each interval, from 0 to 100%. The background shows where nothing was measured.
@@ -29,7 +30,7 @@ const gpuChart = ({ node, index, series, interval_sec: width }, seconds) => svg(
   series.map((value, i) => value !== null && svg("g", {},
     svg("title", {}, `${value}% after ${duration(i * width * SECOND)}`),
     svg("rect", { x: i * width, width, height: 100, fill: "var(--lane)" }),
-    svg("rect", { x: i * width, width, y: 100 - value, height: value, fill: "var(--series-1)" }))));
+    svg("rect", { x: i * width, width, y: 100 - value, height: value, fill: "var(--busy)" }))));
 
 /** @param {RunDetails} run @param {URLSearchParams} params */
 export function gpuCard({ number, gpus, elapsed_sec: elapsed }, params) {
@@ -37,7 +38,7 @@ export function gpuCard({ number, gpus, elapsed_sec: elapsed }, params) {
   const offset = wanted in gpus ? wanted : 0;
   const axis = h("div", { class: "ends" }, h("span", {}, "Start"), h("span", { hidden: true }, " to "), h("span", {}, duration(elapsed * SECOND)));
   return gpus.length > 0 && h("div", { id: "gpus" }, card(`GPU use in run ${number}`,
-    legend([[swatch("series-1"), "Utilization, 0 to 100%"], [swatch("series-other", "hatched"), "Not measured, or not yet reported"]]),
+    legend([[swatch("busy"), "Utilization, 0 to 100%"], [swatch("series-other", "hatched"), "Not measured, or not yet reported"]]),
     table([
       { label: "GPU", cell: (gpu) => [nodesLink(gpu.node), `:${gpu.index}`] },
       { label: axis, cell: (gpu) => gpuChart(gpu, elapsed || 1), kind: "wide" },

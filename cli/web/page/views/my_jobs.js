@@ -2,7 +2,7 @@
 
 import { cached, get } from "../api.js";
 import { NONE, SECOND, count, dateTime, duration } from "../format.js";
-import { familyOf, isJobId, isService } from "../names.js";
+import { isJobId, isService } from "../names.js";
 import { me } from "../rights.js";
 import { actionButtons } from "../ui/actions.js";
 import { h, update } from "../ui/dom.js";
@@ -44,7 +44,7 @@ const ran = (job) => (job.start_usec && !job.group ? duration(job.elapsed_sec * 
 
 /** @param {Job[]} jobs @param {Column<Job>[]} further */
 const jobTable = (jobs, further) => table([
-  { label: "Job", cell: (job) => idCell(job, "/jobs") },
+  { label: "Job", cell: idCell },
   { label: "Name", cell: (job) => clipped(job.name) },
   { label: "State", cell: stateCell },
   { label: "Nodes or reason", cell: placeAndCommand, kind: "text" },
@@ -54,16 +54,12 @@ const jobTable = (jobs, further) => table([
   ...further,
 ], jobs);
 
-/**
- * Only the reply about the ended jobs knows which tasks of an array have failed.
- * @param {QueueReply} active @param {QueueReply} ended
- */
-function activeTable({ jobs, meta }, { unfinished }) {
-  const groups = new Map(unfinished.map((job) => [familyOf(job), job.group]));
-  return jobTable(jobs.map((job) => ({ ...job, group: job.group && (groups.get(familyOf(job)) || job.group) })), [
+/** @param {QueueReply} active */
+function activeTable({ jobs, meta }) {
+  return jobTable(jobs, [
     { label: "Start or time left", cell: (job) => nextChange(job, meta.as_of.now_usec) },
     ...(jobs.some(checkpointAge) ? [{ label: "Last checkpoint", cell: (/** @type {Job} */ job) => checkpointAge(job) || NONE }] : []),
-    { label: "", cell: actionButtons },
+    { label: "", cell: (job) => actionButtons(job) },
   ]);
 }
 
@@ -84,7 +80,7 @@ export function myJobsView() {
   const title = h("div", {}, heading("My jobs"));
   const allowances = h("div", { id: "allowances" });
   const lists = h("div", { class: "view" });
-  const allowancesAt = cached(loadAllowances, ALLOWANCES_MSEC);
+  const allowancesAt = cached(({ at }) => loadAllowances(at), ALLOWANCES_MSEC);
   return {
     title: "My jobs",
     element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, filters.element), allowances, lists),
@@ -97,14 +93,14 @@ export function myJobsView() {
       const [active, ended, allowed] = await Promise.all([
         get("queue", { ...query, user: me.user, sort: "-id", limit: ACTIVE_PAGE_SIZE, offset: params.get("active_offset") }),
         get("ended", { ...query, ...period, failed: params.get("failed"), offset: params.get("offset") }),
-        allowancesAt(moment.at),
+        allowancesAt(moment),
       ]);
       const none = (/** @type {string} */ text) => emptyState(search ? "No job matches" : text);
       update(title, heading("My jobs", `${count(active.running)} running, ${count(active.pending)} pending, ${count(ended.total)} ended`));
       update(allowances, allowanceTiles(allowed));
       update(lists,
         h("div", { id: "active" }, card("In the queue",
-          active.total ? activeTable(active, ended) : none("You have no job in the queue"),
+          active.total ? activeTable(active) : none("You have no job in the queue"),
           pager(active, ACTIVE_PAGE_SIZE, "active_offset"))),
         h("div", { id: "ended" }, card("Ended", ended.total ? endedTable(ended.jobs) : none("None in this period"), pager(ended, ENDED_PAGE_SIZE))));
     },

@@ -9,7 +9,7 @@ import { stateChangesCard } from "../ui/changes.js";
 import { h, update } from "../ui/dom.js";
 import { gpuUse, gpuUseColumn } from "../ui/gpu_use.js";
 import { jobLink } from "../ui/links.js";
-import { badge, card, clipped, emptyState, facts, heading, table } from "../ui/parts.js";
+import { badge, card, clipped, emptyState, facts, heading, nodeBadge, table } from "../ui/parts.js";
 import { Suspects, suspectNotice } from "../ui/suspects.js";
 
 const JOBS_MAX = 25;
@@ -66,7 +66,7 @@ export function nodeView(name) {
       const { node } = reply;
       /** @type {Job[]} */
       const running = moment.at || !node.gpus ? [] : (await get("queue", { node: name, state: "running" })).jobs;
-      update(title, heading([`Node ${node.name} `, badge(node.state)]), nodeButtons(node));
+      update(title, heading([`Node ${node.name} `, nodeBadge(node)]), nodeButtons(node));
       update(summary, card("Summary", facts([
         ["Reason", node.reason],
         ["Suspect", node.suspect],

@@ -10,7 +10,7 @@ import { createFilters } from "../ui/filters.js";
 import { gpuMap, loadMap } from "../ui/gpu_map.js";
 import { gpuUseColumn } from "../ui/gpu_use.js";
 import { nodesLink } from "../ui/links.js";
-import { badge, card, emptyState, heading, pager, table } from "../ui/parts.js";
+import { badge, card, emptyState, heading, nodeBadge, pager, table } from "../ui/parts.js";
 import { Suspects } from "../ui/suspects.js";
 import { limitsCard, loadLimits } from "./limits.js";
 
@@ -62,14 +62,13 @@ const reasons = ({ reason, suspect, gpu_drains: drains }) => (
 /** @param {NodeReply["node"][]} nodes */
 export const nodeTable = (nodes) => table([
   { label: "Node", cell: (node) => nodesLink(node.name) },
-  { label: "State", cell: (node) => badge(node.state) },
+  { label: "State", cell: nodeBadge },
   { label: "Free GPUs", cell: freeGpus, kind: "number" },
   ...gpuUseColumn(nodes),
   { label: "Reason", cell: reasons, kind: "text" },
   { label: "CPUs allocated", cell: (node) => `${count(node.cpus_allocated)} of ${count(node.cpus)}`, kind: "number" },
   { label: "Memory allocated", cell: (node) => `${memory(node.memory_allocated_mib)} of ${memory(node.memory_mib)}`, kind: "number" },
-  { label: "Devices", cell: (node) => node.gres || NONE },
-  { label: "Devices allocated", cell: (node) => (node.gres ? node.gres_used : NONE) },
+  { label: "Devices", cell: (node) => node.gres || NONE, kind: "text" },
   { label: "", cell: nodeButtons },
 ], nodes);
 

@@ -2,12 +2,12 @@
 
 import { current, linkWith } from "../address.js";
 import { get } from "../api.js";
-import { NONE, SECOND, count, dateTime, duration } from "../format.js";
+import { NONE, SECOND, count, duration } from "../format.js";
 import { isJobId } from "../names.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters } from "../ui/filters.js";
 import { gpuUse } from "../ui/gpu_use.js";
-import { gpusCell, idCell, placeCell, stateCell } from "../ui/job_cells.js";
+import { expectedStart, gpusCell, idCell, placeCell, stateCell } from "../ui/job_cells.js";
 import { clipped, emptyState, heading, pager, table } from "../ui/parts.js";
 
 const PAGE_SIZE = 100;
@@ -22,24 +22,28 @@ function sortable(label, key, sort, title = "Sort") {
 /** @param {Job} job */
 const useCell = (job) => (job.group && job.gpus_idle ? h("span", { class: "badge warn" }, `${count(job.gpus_idle)} idle`) : gpuUse(job.gpu_use));
 
+/** @param {Job} job */
+function startCell(job) {
+  if (job.waiting) return expectedStart(job);
+  return job.start_usec && !job.group ? h("span", { class: "muted" }, `ran ${duration(job.elapsed_sec * SECOND)}`) : NONE;
+}
+
 /** @param {QueueReply} queue @param {string | null} sort */
 function jobTable({ jobs, meta }, sort) {
   const hasUse = !current().params.get("at") && jobs.some((job) => job.gpus);
   return table([
-    { label: sortable("Job", "id", sort), cell: (job) => idCell(job, "/queue") },
+    { label: sortable("Job", "id", sort), cell: idCell },
     { label: "Name", cell: (job) => clipped(job.name) },
-    { label: "User", cell: (job) => job.user },
-    { label: "Account", cell: (job) => job.account || NONE },
+    { label: "User", cell: (job) => [job.user, job.account && h("div", { class: "muted hint" }, job.account)] },
     { label: "Partition", cell: (job) => job.partition },
     { label: sortable("State", "state", sort), cell: (job) => stateCell(job) },
     { label: "Nodes or reason", cell: placeCell, kind: "text" },
+    { label: "Expected start", cell: startCell, kind: "time" },
     { label: sortable("CPUs", "cpus", sort), cell: (job) => (job.group ? NONE : count(job.cpus)), kind: "number" },
     { label: sortable("GPUs", "gpus", sort), cell: gpusCell, kind: "number" },
     ...(hasUse ? [{ label: sortable("GPU use", "idle", sort, "Sort by idle GPUs"), cell: useCell }] : []),
     { label: sortable("Priority", "priority", sort), cell: (job) => count(job.priority), kind: "number" },
     { label: sortable("Submitted", "submit", sort), cell: (job) => `${duration(meta.as_of.now_usec - job.submit_usec)} ago`, kind: "number" },
-    { label: "Ran", cell: (job) => (job.start_usec && !job.group ? duration(job.elapsed_sec * SECOND) : NONE), kind: "number" },
-    { label: "Expected start", cell: (job) => [dateTime(job.planned_start_usec), job.start_is_rough && job.planned_start_usec ? " (rough)" : ""] },
   ], jobs);
 }
 

@@ -1,13 +1,12 @@
-// The jobs and nodes that a text names. The name of one node leads straight to its page.
+// The jobs and nodes that a text names. The ID of a job and the name of one node lead straight to their pages.
 
 import { linkTo } from "../address.js";
-import { get, getIfAllowed, throttled } from "../api.js";
+import { SLOW_REFRESH_MSEC, get, getIfAllowed } from "../api.js";
 import { NONE, count, dateTime } from "../format.js";
-import { me } from "../rights.js";
+import { isJobId } from "../names.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters, periodField, selectedPeriod } from "../ui/filters.js";
-import { gpusCell, idCell, placeCell, stateCell } from "../ui/job_cells.js";
-import { jobLink } from "../ui/links.js";
+import { expectedStart, gpusCell, idCell, placeCell, stateCell } from "../ui/job_cells.js";
 import { card, clipped, emptyState, heading, pager, table } from "../ui/parts.js";
 import { nodeTable } from "./nodes.js";
 
@@ -15,18 +14,12 @@ const PAGE_SIZE = 100;
 const ACTIVE_PAGE_SIZE = 25;
 const NODES_MAX = 10;
 
-/**
- * Only My jobs lists the ended tasks of an array, so another user's array leads to its last task.
- * @param {Job} job
- */
-function linkToJob(job) {
-  if (!job.end_usec) return idCell(job, "/queue");
-  return job.user === me.user ? idCell(job, "/jobs") : jobLink(job.job_id, job.id);
-}
+/** @param {string} id @param {string | null} at */
+const jobExists = (id, at) => get(`job/${encodeURIComponent(id)}`, { at }).then(() => true, (error) => (error.isTransient ? Promise.reject(error) : false));
 
 /** @param {Job[]} jobs @param {Column<Job>} last */
 const jobTable = (jobs, last) => table([
-  { label: "Job", cell: linkToJob },
+  { label: "Job", cell: idCell },
   { label: "Name", cell: (job) => clipped(job.name) },
   { label: "User", cell: (job) => job.user },
   { label: "Account", cell: (job) => job.account || NONE },
@@ -49,10 +42,15 @@ export function searchView(search) {
   return {
     title: "Search",
     element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, filters.element), results),
-    load: throttled(async (moment, params) => {
+    refreshMsec: SLOW_REFRESH_MSEC,
+    async load(moment, params) {
       const { at } = moment;
       const address = location.hash;
       filters.show();
+      if (isJobId(search) && !params.has("names") && await jobExists(search, at)) {
+        if (location.hash === address) location.replace(linkTo(`/job/${encodeURIComponent(search)}`, { searched: "true" }));
+        return;
+      }
       /** @type {NodesReply | null} */
       const nodes = await getIfAllowed("nodes", { at, search });
       if (nodes && nodes.nodes.some(({ name }) => name === search)) {
@@ -67,11 +65,11 @@ export function searchView(search) {
       ]);
       update(results,
         nodes && nodesCard(nodes, search),
-        active.total > 0 && card("In the queue", jobTable(active.jobs, { label: "Expected start", cell: (job) => dateTime(job.planned_start_usec) }),
+        active.total > 0 && card("In the queue", jobTable(active.jobs, { label: "Expected start", cell: expectedStart }),
           pager(active, ACTIVE_PAGE_SIZE, "active_offset")),
         ended.total > 0 && card("Ended", jobTable(ended.jobs, { label: "Ended", cell: (job) => dateTime(job.end_usec) }), pager(ended, PAGE_SIZE)),
         !active.total && !ended.total && !(nodes && nodes.total)
           && h("div", { class: "card" }, emptyState("Nothing that you may see matches", "A longer period has more ended jobs.")));
-    }),
+    },
   };
 }

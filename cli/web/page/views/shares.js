@@ -1,6 +1,6 @@
 // Fair share: what accounts and users are entitled to, and what they have used.
 
-import { get, getIfAllowed, throttled } from "../api.js";
+import { SLOW_REFRESH_MSEC, get, getIfAllowed } from "../api.js";
 import { NONE, count, hours } from "../format.js";
 import { me } from "../rights.js";
 import { h, update } from "../ui/dom.js";
@@ -102,7 +102,8 @@ export function sharesView() {
   return {
     title: "Fair share",
     element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, filters.element), quotaArea, list),
-    load: throttled(async ({ at }, params) => {
+    refreshMsec: SLOW_REFRESH_MSEC,
+    async load({ at }, params) {
       filters.show();
       const accounts = params.get("account") || await ownAccounts(at);
       /** @type {{shares: {shares: Share[]}}} */
@@ -114,6 +115,6 @@ export function sharesView() {
       const offset = asked > 0 && asked < shares.length ? asked : 0;
       update(list, shares.length ? shareTable(shares, offset) : emptyState("No matching account that you may see"),
         pager({ offset, total: shares.length }, PAGE_SIZE));
-    }),
+    },
   };
 }

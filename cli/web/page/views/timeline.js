@@ -1,7 +1,7 @@
 // All nodes against time, below the totals of the moment.
 
 import { linkTo } from "../address.js";
-import { count, percent } from "../format.js";
+import { count, percent, plural } from "../format.js";
 import { TimelineChart } from "../timeline/chart.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters } from "../ui/filters.js";
@@ -15,7 +15,8 @@ function totalTiles(totals) {
   if (totals.gpus) items.push(["GPUs allocated", percent(totals.gpus_allocated, totals.gpus), `${count(totals.gpus_allocated)} of ${count(totals.gpus)}`]);
   if (totals.nodes) {
     items.push(["CPUs allocated", percent(totals.cpus_allocated, totals.cpus), `${count(totals.cpus_allocated)} of ${count(totals.cpus)}`]);
-    items.push(["Nodes down or drained", count(totals.nodes_out), `of ${count(totals.nodes)}`]);
+    items.push(["Nodes down or drained", count(totals.nodes_out),
+      `of ${count(totals.nodes)}${totals.gpus_drained ? `, and ${plural(totals.gpus_drained, "single GPU")}` : ""}`]);
   }
   return tiles(items);
 }

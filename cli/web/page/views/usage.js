@@ -1,7 +1,7 @@
 // GPU-hours of a period along the account tree and by day, and who held GPUs without using them.
 
 import { linkWith } from "../address.js";
-import { get, throttled } from "../api.js";
+import { SLOW_REFRESH_MSEC, get } from "../api.js";
 import { JOULES_PER_KWH, SECOND, count, dateTime, hours, kilowattHours, percent, toSeconds } from "../format.js";
 import { NAMED_PERIODS, divide, isoDate, periodOfDates } from "../ui/calendar.js";
 import { columnChart } from "../ui/column_chart.js";
@@ -32,7 +32,7 @@ function totalTiles({ allocated, capacity, down, has_capacity: hasCapacity, ance
   if (capacity.gpu_sec && !ancestors.length) items.push(["GPU-hours down or drained", hours(down.gpu_sec), share(down.gpu_sec, capacity.gpu_sec)]);
   if (allocated.energy_joules) items.push(["GPU energy", `${kilowattHours(allocated.energy_joules)} kWh`]);
   return tiles([...items, ["CPU-hours allocated", hours(allocated.cpu_sec), share(allocated.cpu_sec, capacity.cpu_sec)],
-    ["Jobs started", count(allocated.jobs)]]);
+    ["Runs started", count(allocated.jobs)]]);
 }
 
 /** @param {UsageReply} reply @param {ReturnType<divide>} division */
@@ -50,20 +50,20 @@ function treeCard(reply) {
   const hasGpus = allocated.gpu_sec > 0;
   const whole = (hasGpus ? allocated.gpu_sec : allocated.cpu_sec) || 1;
   const bar = (/** @type {Usage} */ usage) => stackedBar([
-    { share: (hasGpus ? usage.gpu_sec - usage.idle_gpu_sec : usage.cpu_sec) / whole, color: "series-1" },
-    { share: usage.idle_gpu_sec / whole, color: "series-2" },
+    { share: (hasGpus ? usage.gpu_sec - usage.idle_gpu_sec : usage.cpu_sec) / whole, color: "busy" },
+    { share: usage.idle_gpu_sec / whole, color: "idle" },
   ]);
   /** @type {Column<UsageBranch>} */
   const energy = { label: "GPU energy (kWh)", cell: (usage) => kilowattHours(usage.energy_joules), kind: "number" };
   return h("div", { id: "tree" }, card(`${hasGpus ? "GPU" : "CPU"}-hours by account and user`,
-    hasGpus && legend([[swatch("series-1"), "In use"], [swatch("series-2"), "Held but idle"]]),
+    hasGpus && legend([[swatch("busy"), "In use"], [swatch("idle"), "Held but idle"]]),
     table([
       { label: "Account or user", cell: (row) => indented(row.depth, row.is_user ? row.user : h("strong", {}, accountLink(row.account))) },
       { label: "GPU-hours", cell: (row) => hours(row.gpu_sec), kind: "number" },
       { label: "Of them idle", cell: (row) => hours(row.idle_gpu_sec), kind: "number" },
       ...(allocated.energy_joules ? [energy] : []),
       { label: "CPU-hours", cell: (row) => hours(row.cpu_sec), kind: "number" },
-      { label: "Jobs started", cell: (row) => count(row.jobs), kind: "number" },
+      { label: "Runs started", cell: (row) => count(row.jobs), kind: "number" },
       { label: "", cell: bar, kind: "wide" },
     ], reply.tree),
     pager(reply, PAGE_SIZE)));
@@ -77,7 +77,7 @@ function idleCard({ users }) {
     !idle.length ? emptyState("None in this period") : table([
       { label: "User", cell: (usage) => usage.user },
       { label: "Account", cell: accountName },
-      { label: "", cell: (usage) => stackedBar([{ share: usage.idle_gpu_sec / idle[0].idle_gpu_sec, color: "series-2" }]), kind: "wide" },
+      { label: "", cell: (usage) => stackedBar([{ share: usage.idle_gpu_sec / idle[0].idle_gpu_sec, color: "idle" }]), kind: "wide" },
       { label: "Idle GPU-hours", cell: (usage) => hours(usage.idle_gpu_sec), kind: "number" },
       { label: "Of their GPU-hours", cell: (usage) => percent(usage.idle_gpu_sec, usage.gpu_sec), kind: "number" },
     ], idle));
@@ -140,7 +140,8 @@ export function usageView() {
   return {
     title: "Usage",
     element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, chips, filters.element), problem, content),
-    load: throttled(async (moment, params) => {
+    refreshMsec: SLOW_REFRESH_MSEC,
+    async load(moment, params) {
       const { name, period } = chosenPeriod(moment, params);
       first.initial = period ? isoDate(period.from) : "";
       last.initial = period ? isoDate(period.to - 1) : "";
@@ -161,6 +162,6 @@ export function usageView() {
       update(title, periodHeading(reply, query.account, period));
       update(content, reply.warnings.map(({ description }) => h("p", { class: "notice warn" }, description)),
         totalTiles(reply), chartCard(reply, division), treeCard(reply), reply.allocated.gpu_sec > 0 && idleCard(reply), visibilityNote());
-    }),
+    },
   };
 }
