@@ -79,7 +79,7 @@ sched_dep = declare_dependency(link_with: sched_lib, dependencies: [base_dep, pb
 sim_lib = static_library('mu_sim', files(
     'sim/capture.c', 'sim/capture_names.c', 'sim/model.c', 'sim/parents.c', 'sim/idle_period.c', 'sim/sim.c', 'sim/whatif.c',
     'sim/whatif_common.c', 'sim/whatif_learn.c', 'sim/whatif_lockstep.c', 'sim/whatif_moved.c', 'sim/whatif_tell.c', 'sim/year.c',
-    'sim/recorded.c', 'sim/whatif_adopt.c',
+    'sim/recorded.c', 'sim/whatif_adopt.c', 'sim/whatif_phase.c', 'sim/whatif_work.c',
   ),
   c_args: cc.get_supported_arguments('-mgeneral-regs-only'),
   dependencies: [base_dep, pb_dep, proto_dep], include_directories: root_inc)

@@ -2,9 +2,9 @@
  * side by side: one as it was, the other with something changed, where the core decides anew at the recorded
  * moments and with the recorded budgets. Nothing that comes from outside is invented: submissions, operators
  * and nodes keep their moments; what nodes and users said of an attempt that has begun keeps its distance
- * from the attempt's start, so that launch delays, run times and ends by cause stay as they were. Where the
- * other history gives an attempt that there never was, or one that was cut short by what is no longer so, its
- * run time is that of the job's other attempt, else its time limit: these are counted.
+ * from the attempt's start, so that launch delays, run times and ends by cause stay as they were. A job that
+ * is interrupted at other times keeps its work and its checkpoints (whatif_work.h). Where the record does not
+ * show that work, a run is as long as the job's last whole one, or else its time limit: these are counted.
  *
  * With nothing changed the second State is the first, position for position. A change without effect
  * leaves every job as it was: see whatif_lockstep.h.
@@ -16,6 +16,7 @@
 
 #include "sched/sched.h"
 #include "sched/record/state.h"
+#include "sched/sim/whatif_phase.h"
 
 /* What became of one job in one of the two histories. */
 struct sch_whatif_life {
@@ -29,6 +30,7 @@ struct sch_whatif_life {
 	uint64_t ran_usec, lost_usec;
 	uint32_t preemptions;
 	uint64_t resume_wait_usec; /* from the end of each such run to the next start */
+	struct sch_whatif_phases phases;
 };
 struct sch_whatif_job {
 	uint32_t id, array, task; /* as it was; ARRAY 0: no task of an array */

@@ -178,6 +178,7 @@ int whatif__own_entry(struct sch_whatif *w, Mu__Event *const *e, size_t count, s
 	if (rc)
 		return rc;
 	whatif__close_entry(w, true);
+	w->firing = NULL;
 	whatif__after_pauses(w);
 	return whatif__own_passes(w, err);
 }

@@ -22,8 +22,21 @@ struct whatif_said {
 	uint8_t bytes[];
 };
 enum whatif_told { WHATIF_NOT_YET, WHATIF_SAME, WHATIF_MOVED };
+/* How far a job has come: see whatif_work.h. */
+struct whatif_progress {
+	uint32_t stage;
+	int64_t saved_usec; /* of the work of that stage */
+};
+struct whatif_checkpoint {
+	struct whatif_checkpoint *earlier;
+	struct whatif_progress at;
+};
 struct whatif_attempt {
 	struct whatif_attempt *next;
+	struct whatif_progress from;
+	int64_t checkpoint_usec; /* how long it had run at its last checkpoint */
+	uint32_t stored_state;	 /* in which the controllers have ended it; 0: its nodes have */
+	bool timed_out;
 	uint32_t number, node_count;
 	int64_t start_usec, run_usec; /* run: as far as it was not cut short; 0: unknown */
 	const char **node;
@@ -44,7 +57,10 @@ struct whatif_tale {
 		bool waits, still;	  /* still: suspended */
 		bool was_preempted;	  /* its last run, and none has begun since */
 	} real, other;
-	int64_t saved_usec;		 /* by the assumed checkpoints of the other's preempted attempts */
+	struct whatif_checkpoint *checkpoint; /* the last that is recorded */
+	bool saves_when_preempted;
+	struct whatif_progress progress; /* in the other history, at the start of its present or next run */
+	bool has_own_progress;		 /* its last run there was not as recorded */
 	uint32_t generation;		 /* of what is planned for the other's attempt */
 	struct whatif_tale *next_paused; /* valid while it is PAUSED */
 	bool paused;
@@ -62,6 +78,7 @@ struct whatif_due {
 	struct whatif_attempt *of;
 	const struct whatif_said *said; /* NULL: it ends, all of it */
 	uint32_t generation, attempt, cause;
+	uint32_t checkpoint_sec; /* if not 0, it only reports this checkpoint */
 };
 struct sch_whatif {
 	const struct sch_whatif_change *change;
@@ -98,7 +115,7 @@ struct sch_whatif {
 	uint64_t cpus_a, cpus_b;
 	bool counted;	  /* use and capacity are summed up: what comes later is not of the period */
 	uint32_t waiting; /* jobs of the period that wait, in both */
-	struct whatif_tale *firing;
+	const struct whatif_due *firing;
 	struct whatif_tale *paused; /* suspended or resumed in the entry at hand, in either */
 	uint32_t budget;
 	struct sch_whatif_figures f;

@@ -1,7 +1,10 @@
 /* sched/sim/whatif_learn.c: what was said of each attempt, and how long after its start: see whatif.h. */
 #include "proto/base/alloc.h"
-#include "sched/sim/whatif_int.h"
+#include "proto/value/run_cause.h"
+#include "sched/sim/whatif_work.h"
 #include "sched/state/array.h"
+#include "sched/state/checkpoint.h"
+#include "sched/state/het_lookup.h"
 
 /* Slices recorded before the budget was: all of them had this. */
 enum { BUDGET_BEFORE = 400000 };
@@ -24,6 +27,9 @@ static void attempt_began(struct sch_whatif *w, const struct sch_job *j)
 {
 	struct whatif_tale *t = whatif__tale(w, j, false);
 	struct whatif_attempt *a = mu_arena_alloc(&w->keep, sizeof(*a));
+	for (const struct whatif_attempt *earlier = t->attempt; earlier; earlier = earlier->next)
+		a->from = whatif__progress_after(earlier);
+	a->checkpoint_usec = j->run->checkpoint_sec * SCH_USEC;
 	a->number = j->attempt;
 	t->run_base = j->run_base;
 	a->start_usec = j->start_usec;
@@ -60,6 +66,42 @@ static void say(struct sch_whatif *w, struct whatif_attempt *a, int64_t offset_u
 	mu_buf_free(&bytes);
 }
 
+/* A checkpoint that a preemption has prompted belongs to that, and not to a place in the job's work. */
+static void note_checkpoint(struct sch_whatif *w, const struct sch_state *st, uint32_t id)
+{
+	const struct sch_job *named = sch__job(st, id);
+
+	for (uint32_t k = 0; named && k < sch__het_size(named); k++) {
+		const struct sch_job *j = sch__het_part(st, named, k);
+		struct whatif_tale *t = j && j->run ? mu_map_get_u64(&w->reals, j->id) : NULL;
+		struct whatif_attempt *a = t ? whatif__attempt(t, j->attempt) : NULL;
+
+		if (!a || j->run->checkpoint_sec * SCH_USEC <= a->checkpoint_usec)
+			continue;
+		a->checkpoint_usec = j->run->checkpoint_sec * SCH_USEC;
+		if (j->run->preempt_usec && sch__work_unsaved_since(j) + SCH_USEC > j->run->preempt_usec &&
+		    j->run->preempt_how != SCH_PREEMPT_SUSPEND) {
+			t->saves_when_preempted = true;
+			continue;
+		}
+		struct whatif_checkpoint checkpoint = {t->checkpoint, {a->from.stage, a->from.saved_usec + a->checkpoint_usec}};
+
+		t->checkpoint = mu_arena_dup(&w->keep, &checkpoint, sizeof(checkpoint));
+	}
+}
+
+/* ST is the state before the event. The controllers store why a run ends before its nodes report that, and a node need not
+ * repeat the cause. */
+static void note_stored_cause(struct sch_whatif *w, const struct sch_state *st, const Mu__AttemptEnded *report)
+{
+	struct whatif_tale *t = mu_map_get_u64(&w->reals, report->job);
+	struct whatif_attempt *a = t ? whatif__attempt(t, report->attempt) : NULL;
+	const struct sch_job *j = sch__job(st, report->job);
+
+	if (a && j && j->run && j->attempt == report->attempt && j->state == JOB_COMPLETING)
+		a->stored_state = mu_run_end_state(j->end_state, j->run->preempt_end_usec);
+}
+
 /* A node's word. An attempt that was cut short by what may not be so elsewhere says nothing of how long it
  * would have run. */
 static void node_spoke(struct sch_whatif *w, const struct sch_state *st, const struct sch_at *at,
@@ -80,12 +122,16 @@ static void node_spoke(struct sch_whatif *w, const struct sch_state *st, const s
 	if (x->outcome && x->outcome->batch_state == JOB_PREEMPTED)
 		SCH_SET(x, cause, END_PREEMPT);
 	bool cut = x->cause == END_NODE_FAIL || x->cause == END_NO_SUCH_ATTEMPT || x->cause == END_PREEMPT ||
-		   x->cause == END_DEADLINE ||
+		   x->cause == END_DEADLINE || a->stored_state == JOB_PREEMPTED ||
+		   a->stored_state == JOB_NODE_FAIL || a->stored_state == JOB_DEADLINE ||
 		   (j && j->attempt == x->attempt &&
 		    (j->end_state == JOB_NODE_FAIL || j->end_state == JOB_DEADLINE));
 	int64_t run_usec = worked(a, j, at);
-	if (x->batch && !cut)
+	if (x->batch && !cut) {
 		a->run_usec = run_usec ? run_usec : 1;
+		a->timed_out = x->cause == END_TIME_LIMIT || a->stored_state == JOB_TIMEOUT;
+	}
+	note_checkpoint(w, st, x->job);
 	x->n_step = 0; /* Steps weigh nothing. */
 	say(w, a, run_usec, at, node, e);
 }
@@ -158,16 +204,22 @@ int sch_whatif_learn(struct sch_whatif *w, const struct sch_state *st, const str
 	w->shown = st;
 	if (!w->seeded)
 		seed(w, st);
-	if (!verdict || verdict->code || verdict->repeated)
+	if (verdict ? verdict->code || verdict->repeated : !st->ending.count)
 		return 0;
 	mu_arena_reset(&w->hear);
 	Mu__Event *e = whatif__open(event, len, &w->hear);
+	if (!verdict && e && e->kind_case == MU__EVENT__KIND_ATTEMPT_ENDED)
+		note_stored_cause(w, st, e->attempt_ended);
+	if (!verdict)
+		return 0;
 	if (!e)
 		return MU_ECORRUPT;
 	if (e->kind_case == MU__EVENT__KIND_DECIDED)
 		decided(w, st, at, e->decided);
 	else if (e->kind_case == MU__EVENT__KIND_ATTEMPT_ENDED)
 		node_spoke(w, st, at, e);
+	else if (e->kind_case == MU__EVENT__KIND_STEPS_REPORTED && e->steps_reported->checkpoint_sec)
+		note_checkpoint(w, st, e->steps_reported->job);
 	else if (e->kind_case == MU__EVENT__KIND_JOB_SIGNAL)
 		person_spoke(w, st, at, e, e->job_signal->job, e->job_signal->n_job);
 	else if (e->kind_case == MU__EVENT__KIND_JOB_REQUEUE)

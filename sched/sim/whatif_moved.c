@@ -4,11 +4,11 @@
 #include "sched/sim/whatif_int.h"
 #include "proto/base/credential.h"
 #include "proto/base/min_max.h"
-#include "proto/base/seed.h"
 #include "proto/schema/message_new.h"
 #include "proto/value/run_cause.h"
 #include "sched/needs/shape.h"
 #include "sched/sim/whatif_lockstep.h"
+#include "sched/sim/whatif_work.h"
 #include "sched/state/array.h"
 
 /* ---- the heap ---- */
@@ -69,44 +69,46 @@ static int64_t run_of(const struct whatif_tale *t)
 	return run;
 }
 
-int64_t sch_whatif_perturb(uint64_t seed, const struct sch_whatif_job *job, int64_t usec)
+static void plan_checkpoints(struct sch_whatif *w, struct whatif_due due, const struct sch_job *j)
 {
-	enum { PARTS = 100000, SPREAD = PARTS / 100 * SCH_WHATIF_PERTURB_PERCENT };
-	struct mu_seed random;
+	const struct whatif_progress *from = &due.tale->progress;
 
-	if (!seed)
-		return usec;
-	uint64_t family = job->array ? job->array : job->id;
+	for (const struct whatif_checkpoint *c = due.tale->checkpoint; c; c = c->earlier) {
+		int64_t ran_usec = c->at.saved_usec - from->saved_usec;
 
-	mu_seed_init(&random, seed);
-	mu_seed_init(&random, mu_seed_next(&random) ^ (family << 32 | job->task));
-	int64_t change = (int64_t)mu_seed_below(&random, 2 * SPREAD + 1) - SPREAD;
-
-	return usec + usec / PARTS * change + usec % PARTS * change / PARTS;
+		if (c->at.stage != from->stage || ran_usec / SCH_USEC <= j->run->checkpoint_sec)
+			continue;
+		due.checkpoint_sec = (uint32_t)(ran_usec / SCH_USEC);
+		due.usec = sch__run_since(j) + ran_usec + 1; /* A report comes after what is due at that very time. */
+		push(w, due);
+	}
 }
 
 /* What is still to come of it; anew each time that it goes on after it stood still. */
-static void plan(struct sch_whatif *w, struct whatif_tale *t, struct whatif_attempt *of,
-		 const struct sch_job *j, bool anew)
+static void plan(struct sch_whatif *w, struct whatif_tale *t, const struct sch_job *j, bool anew)
 {
-	struct whatif_due due = {.tale = t, .generation = t->generation, .attempt = j->attempt, .of = of};
-	int64_t since_usec = sch__run_since(j);
 	whatif__hear_out(w, t);
-	due.of = of = of ? of : whatif__attempt(t, real_attempt(t, j, j->attempt));
+	struct whatif_attempt *last = whatif__last_of_stage(t);
+	struct whatif_due due = {.tale = t, .generation = t->generation, .attempt = j->attempt, .of = last};
+	int64_t since_usec = sch__run_since(j), limit = j->time_limit_sec >= 0 ? j->time_limit_sec * SCH_USEC : 0;
 	w->f.moved += !anew;
-	if (of && of->run_usec) {
-		for (const struct whatif_said *s = of->said; s; s = s->next) {
+	t->has_own_progress = true;
+	plan_checkpoints(w, due, j);
+	if (last) {
+		int64_t extra_usec = whatif__extra_usec(t, last, limit, w->change->seed);
+		for (const struct whatif_said *s = last->said; s; s = s->next) {
+			bool is_request = s->node == UINT32_MAX;
 			due.said = s;
-			due.usec = since_usec + MU_MAX(sch_whatif_perturb(w->change->seed, &t->job, s->offset_usec) - t->saved_usec, 0);
-			if (!anew || due.usec >= w->now_usec)
+			due.usec = since_usec + MU_MAX(s->offset_usec + extra_usec, 0);
+			if (!anew || !is_request || due.usec >= w->now_usec)
 				push(w, due);
 		}
 		return;
 	}
-	int64_t run = run_of(t), limit = j->time_limit_sec >= 0 ? j->time_limit_sec * SCH_USEC : 0;
+	int64_t run = run_of(t);
 	w->f.assumed += !anew;
 	if (run)
-		run = MU_MAX(run - t->saved_usec, 1);
+		run = MU_MAX(run - t->progress.saved_usec, 1);
 	if (limit && (!run || run > limit)) {
 		run = limit;
 		due.cause = END_TIME_LIMIT;
@@ -134,23 +136,53 @@ static void began(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	if (!as_it_was(whatif__attempt(t, real_attempt(t, j, j->attempt)), j) || w->change->alive)
 		whatif__hear_out(w, t); /* It may begin at this very moment. */
 	struct whatif_attempt *of = whatif__attempt(t, real_attempt(t, j, j->attempt));
-	if (as_it_was(of, j) && !goes_on(w, of) && !w->change->seed && !t->saved_usec) {
+	if (!t->has_own_progress)
+		whatif__take_recorded_progress(t, of);
+	if (as_it_was(of, j) && !goes_on(w, of) && !w->change->seed && of->from.stage == t->progress.stage &&
+	    of->from.saved_usec == t->progress.saved_usec) {
 		of->told = WHATIF_SAME;
+		t->has_own_progress = false;
 		return;
 	}
 	if (of)
 		of->told = WHATIF_MOVED;
-	plan(w, t, of, j, false);
+	plan(w, t, j, false);
 }
 
-/* The core itself ended it, as it did not do in reality at that moment: its nodes obey at once. */
+/* Of the run of J that has just ended in the other history. */
+static bool ends_as_recorded(struct whatif_tale *t, const struct sch_job *j)
+{
+	const struct whatif_attempt *of = whatif__attempt(t, real_attempt(t, j, j->attempt));
+
+	return of && of->told == WHATIF_SAME && !t->real.attempt && t->job.real.end_usec == t->job.other.end_usec;
+}
+
+/* How much of its work the run of J, which has just ended, has saved. */
+static int64_t saved_by_run(const struct sch_whatif *w, struct whatif_tale *t, const struct sch_job *j, bool other)
+{
+	int64_t reported_usec = j->run->checkpoint_sec * SCH_USEC, end_usec = t->job.other.end_usec;
+
+	if (!other)
+		return reported_usec;
+	if (t->saves_when_preempted && t->other.was_preempted && !ends_as_recorded(t, j))
+		return end_usec - sch__run_since(j);
+	return MU_MAX(reported_usec, whatif__checkpoint_sec(w, j, end_usec) * SCH_USEC);
+}
+
+/* Its run has ended. If the core has ended it, as it did not do in reality at that moment, its nodes obey at once. */
 static void left(struct sch_whatif *w, struct whatif_tale *t, const struct sch_job *j)
 {
 	struct whatif_attempt *of = whatif__attempt(t, real_attempt(t, j, j->attempt));
-	if (t == w->firing || !j->run ||
-	    (of && of->told == WHATIF_SAME && !t->real.attempt &&
-	     t->job.real.end_usec == t->job.other.end_usec))
+	if (w->firing && w->firing->tale == t) {
+		t->progress = (struct whatif_progress){.stage = t->progress.stage + 1};
 		return;
+	}
+	if (!j->run)
+		return;
+	t->progress.saved_usec += saved_by_run(w, t, j, true);
+	if (ends_as_recorded(t, j))
+		return;
+	t->has_own_progress = true;
 	if (of)
 		of->told = WHATIF_MOVED;
 	t->generation++;
@@ -191,12 +223,11 @@ static void count_loss(const struct sch_whatif *w, struct whatif_tale *t, const 
 	now->was_preempted = j->run && mu_run_end_state(state, j->run->preempt_end_usec) == JOB_PREEMPTED;
 	if (!now->was_preempted)
 		return;
-	int64_t saved_usec = other ? whatif__checkpoint_sec(w, j, life->end_usec) * SCH_USEC : 0;
+	int64_t saved_usec = saved_by_run(w, t, j, other);
 	uint64_t lost_usec = life->ran_usec - now->ran_before_usec;
 
 	if (saved_usec)
 		lost_usec = MU_MIN(lost_usec, within(w, sch__run_since(j) + saved_usec, life->end_usec));
-	t->saved_usec += saved_usec;
 	life->preemptions++;
 	life->lost_usec += lost_usec;
 }
@@ -231,7 +262,7 @@ static void pause(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 		compare_later(w, t);
 	} else if (other && !now->still) {
 		t->generation++;
-		plan(w, t, of, j, true);
+		plan(w, t, j, true);
 	}
 }
 
@@ -247,6 +278,29 @@ static void wait_or_not(struct sch_whatif *w, struct whatif_tale *t, bool waits,
 	if (t->in_period && waits != now->waits)
 		w->waiting += waits ? 1u : (uint32_t)-1;
 	now->waits = waits;
+}
+
+static uint32_t gpus_of(const struct sch_job *j)
+{
+	uint32_t gpus = 0;
+	for (uint32_t i = 0; i < j->run->alloc_count; i++)
+		for (uint32_t k = 0; k < j->run->alloc[i].got_count; k++)
+			if (strcmp(j->run->alloc[i].got[k].name->text, "gpu") == 0)
+				gpus += (uint32_t)j->run->alloc[i].got[k].count;
+	return gpus;
+}
+
+static void note_phase(struct sch_whatif *w, struct whatif_tale *t, const struct sch_job *j, bool other)
+{
+	struct sch_whatif_phase phase = {.from_usec = w->now_usec, .state = j->state};
+
+	if (!t->in_period)
+		return;
+	if (j->state == JOB_RUNNING) {
+		phase.cpus = j->cpus_total;
+		phase.gpus = gpus_of(j);
+	}
+	sch_whatif_phase_add(other ? &t->job.other.phases : &t->job.real.phases, t->job.submit_usec, phase, &w->keep);
 }
 
 /* J has not started. Until it does in one history, its size is what it requests. */
@@ -289,6 +343,7 @@ static void note_tasks(struct sch_whatif *w, const struct sch_job *j, bool other
 	for (uint32_t n = mu_runs_next(j->tasks, 0); n != UINT32_MAX; n = mu_runs_next(j->tasks, n + 1)) {
 		task.task = mu_tasks_index(&j->array->tasks, n);
 		note_wait(whatif__tale(w, &task, other), &task, other);
+		note_phase(w, whatif__tale(w, &task, other), &task, other);
 	}
 }
 
@@ -319,6 +374,7 @@ static void stand(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	struct sch_whatif_side *side = other ? &w->f.other : &w->f.real;
 	bool runs = j->state == JOB_RUNNING || j->state == JOB_SUSPENDED;
 	life->state = j->state;
+	note_phase(w, t, j, other);
 	if (!life->starts)
 		note_wait(t, j, other);
 	wait_or_not(w, t, j->state == JOB_PENDING && hopes(j), other);
@@ -353,11 +409,7 @@ static void stand(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	t->job.cpus = j->cpus_total;
 	t->job.nodes = j->run->alloc_count;
 	t->job.limit_sec = j->time_limit_sec;
-	t->job.gpus = 0;
-	for (uint32_t i = 0; i < j->run->alloc_count; i++)
-		for (uint32_t k = 0; k < j->run->alloc[i].got_count; k++)
-			if (strcmp(j->run->alloc[i].got[k].name->text, "gpu") == 0)
-				t->job.gpus += (uint32_t)j->run->alloc[i].got[k].count;
+	t->job.gpus = gpus_of(j);
 	if (!life->start_usec) {
 		life->start_usec = j->start_usec;
 		life->start_pos = j->run->start_pos;
@@ -407,7 +459,7 @@ void whatif__under_way(struct sch_whatif *w)
 			whatif__hear_out(w, t);
 		if (of && goes_on(w, of)) {
 			of->told = WHATIF_MOVED;
-			plan(w, t, of, j, false);
+			plan(w, t, j, false);
 		}
 	}
 }
@@ -561,8 +613,21 @@ void whatif__after_pauses(struct sch_whatif *w)
 		w->f.moved++;
 		w->f.assumed += spared;
 		if (!t->other.still)
-			plan(w, t, of, j, true);
+			plan(w, t, j, true);
 	}
+}
+
+static int report_checkpoint(struct sch_whatif *w, const struct sch_job *j, uint32_t sec, struct mu_err *err)
+{
+	Mu__Event *e = sch_sim__event(&w->event, MU__EVENT__KIND_STEPS_REPORTED, MU_CREDENTIAL_NODE_KEY);
+
+	e->steps_reported = mu_message_new(&mu__steps_reported__descriptor, &w->event);
+	SCH_SET(e->steps_reported, job, j->id);
+	SCH_SET(e->steps_reported, attempt, j->attempt);
+	SCH_SET(e->steps_reported, checkpoint_sec, sec);
+	e->author->node = mu_arena_strdup(&w->event, j->run->alloc[0].name->text);
+	whatif__leave_lockstep(w);
+	return whatif__own_entry(w, &e, 1, err);
 }
 
 static int fire(struct sch_whatif *w, const struct whatif_due *due, struct mu_err *err)
@@ -572,12 +637,14 @@ static int fire(struct sch_whatif *w, const struct whatif_due *due, struct mu_er
 	    j->attempt != due->attempt || (j->state != JOB_RUNNING && j->state != JOB_COMPLETING))
 		return 0;
 	mu_arena_reset(&w->event);
+	if (due->checkpoint_sec)
+		return j->state == JOB_RUNNING ? report_checkpoint(w, j, due->checkpoint_sec, err) : 0;
 	Mu__Event **e = mu_arena_alloc(&w->event, (j->run->alloc_count + 2) * sizeof(e[0]));
 	size_t count = due->said ? said_now(w, j, due, e) : all_end(w, j, due, 0, e);
 	if (!count)
 		return 0;
 	whatif__leave_lockstep(w);
-	w->firing = due->tale;
+	w->firing = due;
 	int rc = whatif__own_entry(w, e, count, err);
 	w->firing = NULL;
 	return rc;

@@ -181,6 +181,26 @@ static bool translate_update(struct translation *t, Mu__Event *e)
 	return true;
 }
 
+/* The end of a run that has moved is left out, but the node that it has drained is out of service all the same. */
+static bool keep_only_drain(struct translation *t, Mu__Event *e)
+{
+	const Mu__AttemptEnded *end = e->kind_case == MU__EVENT__KIND_ATTEMPT_ENDED ? e->attempt_ended : NULL;
+	const struct sch_node *node = end && end->drain && !end->drain_passes ? sch__node(t->w->a, end->node) : NULL;
+
+	if (!node || !(node->row->flags & NODE_FLAG_DRAIN))
+		return false;
+	Mu__NodeUpdate *update = mu_message_new(&mu__node_update__descriptor, &t->w->event);
+
+	update->node = mu_arena_dup(&t->w->event, &end->node, sizeof(end->node));
+	update->n_node = 1;
+	update->state = (char *)"DRAIN";
+	update->reason = end->drain;
+	*e = *sch_sim__event(&t->w->event, MU__EVENT__KIND_NODE_UPDATE, MU_CREDENTIAL_SOCKET);
+	e->author->user = (char *)"root";
+	e->node_update = update;
+	return t->changed = true;
+}
+
 /* A node's word of an attempt. */
 static bool translate_run(struct translation *t, Mu__Event *e)
 {
@@ -191,7 +211,7 @@ static bool translate_run(struct translation *t, Mu__Event *e)
 	const struct whatif_attempt *a = tale ? whatif__attempt(tale, *number) : NULL;
 	uint32_t id = 0, array = 0, task = 0;
 	if ((a && a->told != WHATIF_SAME) || !job_of(t->w, *job, &id, &array, &task) || array)
-		return false;
+		return keep_only_drain(t, e);
 	t->changed = t->changed || id != *job;
 	const struct sch_job *other = sch__job(t->w->b, id);
 	if (real && other && real->run_base != other->run_base) {

@@ -1,5 +1,6 @@
 """muster whatif and muster bisect tell an effect from chance, and from growing demand."""
 import collections
+import itertools
 import json
 import math
 import os
@@ -7,6 +8,7 @@ import re
 import time
 
 from harness import check, equal, local, test
+from test_import import HEADER, import_jobs, record
 from test_year import good, run
 
 HISTORY = "log/ctld/muster-history"
@@ -27,6 +29,9 @@ NEGLIGIBLE = [("--set", "PriorityWeight%s=%d" % (name, weight)) for name, weight
               (("Age", (9900, 9920, 9950, 10050, 10080, 10100)), ("Fairshare", (9900, 9950, 10050, 10100))) for weight in weights]
 # 96 or 40 GPUs instead of 64, and the sign of what that does to the mean wait of a busy cluster.
 REAL = [(("--add-nodes", "gpu[09-12]"), -1), (("--set", "AccountingStorageEnforce=limits", "qos:normal:GrpTRES=gres/gpu=40"), 1)]
+SETTINGS = ["SchedulerType=sched/builtin", "MusterSchedulerPolicy=responsive", "PriorityWeightFairshare=0", "PriorityWeightAge=0",
+            "PriorityWeightJobSize=1000000", "PreemptExemptTime=0", "PreemptExemptTime=12:00:00", "SchedulerParameters=bf_max_job_test=1",
+            "PriorityType=priority/basic", "PriorityDecayHalfLife=01:00:00"]
 
 
 def simulate(t, name, *workload):
@@ -38,11 +43,12 @@ def simulate(t, name, *workload):
     return archive
 
 
-def generate_demo(t, seed):
-    """The demo's week on 8 nodes. Its fair-share priorities are close enough for small changes to move starts."""
-    conf, archive = os.path.join(t.dir, "own.conf"), os.path.join(t.dir, "demo%d" % seed)
-    local.write(conf, local.DEMO_CONF.format(dir=t.dir, run=t.dir, addr="127.0.0.1", port=1, peer=2).replace("01-12", "01-08"))
-    local.write(os.path.join(t.dir, "gres.conf"), "NodeName=gpu[01-08] Name=gpu Type=h100 File=/dev/nvidia[0-7]\n")
+def generate_demo(t, seed, nodes=8, setting=""):
+    """The demo's week. On 8 nodes, its fair-share priorities are close enough for small changes to move starts. On 12 it has quotas."""
+    conf, archive = os.path.join(t.dir, "own.conf"), os.path.join(t.dir, "demo%d%s" % (seed, setting.replace("/", "")))
+    lines = local.DEMO_CONF.format(dir=t.dir, run=t.dir, addr="127.0.0.1", port=1, peer=2).replace("01-12", "01-%02d" % nodes).splitlines()
+    local.write(conf, "\n".join([line for line in lines if line.split("=")[0] != setting.split("=")[0]] + [setting, ""]))
+    local.write(os.path.join(t.dir, "gres.conf"), "NodeName=gpu[01-%02d] Name=gpu Type=h100 File=/dev/nvidia[0-7]\n" % nodes)
     good(run(t, HISTORY, "sim", "--demo", "--seed", seed, "--conf", conf, "--into", archive))
     return archive
 
@@ -79,6 +85,54 @@ def test_whatif_error_rates(t):
     print(dict(counts))
     check(counts["negligible, moved a start"] >= 10, "too few changes put the rule to the test: %s", counts)
     check(counts["negligible, called an effect"] <= 5 and counts["real, found"] >= 18, "of 100 negligible and 20 real changes: %s", counts)
+
+
+@test(sizes="full", build="plain", seconds=600, prolog=False)
+def test_whatif_predictions(t):
+    """Each change is predicted from the demo's week, and then made in a simulation of the same week."""
+    archive = generate_demo(t, 1, nodes=12)
+    verdicts = 0
+    for setting in SETTINGS:
+        report = json.loads(whatif(t, archive, "--json", "--set", setting))
+        made = json.loads(whatif(t, generate_demo(t, 1, 12, setting), "--json"))["all"]["real"]["wait_mean"]
+        wait, difference = report["all"]["wait_mean_range"], made - report["all"]["real"]["wait_mean"]
+        print("%s: predicted %+.0f s (effect: %s), simulated %+.0f s" % (setting, wait["difference"], wait["effect"], difference))
+        check(report["baseline"]["reproduced"], "the record is not reproduced: %s", report["baseline"])
+        check(not wait["effect"] or wait["difference"] * difference > 0, "%s has the wrong sign: %s", setting, wait)
+        verdicts += wait["effect"]
+    check(verdicts >= 3, "only %d changes were called an effect", verdicts)
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_whatif_reproduces_the_demo(t):
+    """Its week has reclaims, checkpoints, outages and reservations. No history uses more GPUs than it has."""
+    report = json.loads(whatif(t, generate_demo(t, 1, nodes=12), "--jobs", "--add-nodes", "gpu[13-14]"))
+    baseline = report["baseline"]
+    check(report["all"]["real"]["preemptions"] > 20 and baseline["reproduced"], "the record is not reproduced: %s", baseline)
+    check(abs(baseline["recorded"] / baseline["unchanged"]["mean"] - 1) < 0.3, "the replays are far from the record: %s", baseline)
+    for side, capacity in (("real", 96), ("what_if", 112)):
+        steps = collections.Counter()
+        for job in report["jobs"]:
+            phases = job[side]["phases"]
+            for before, phase in zip([{"gpus": 0}] + phases, phases):
+                steps[phase["from_usec"]] += phase["gpus"] - before["gpus"]
+        most = max(itertools.accumulate(steps[usec] for usec in sorted(steps)))
+        check(0.8 * capacity < most <= capacity, "%s uses up to %d of %d GPUs", side, most, capacity)
+
+
+@test(build="plain", prolog=False)
+def test_whatif_without_verdict(t):
+    """Under Slurm each job waited for an hour beside an idle node, for a cause that no record shows."""
+    c = t.cluster(controllers=1, nodes=1, cpus=4)
+    whole = {"AllocTRES": "cpu=4,mem=100M,node=1"}
+    import_jobs(c, HEADER + "".join(record(1 + i, Submit=BEGIN + i, Start=BEGIN + 3600 + 100 * i, End=BEGIN + 3700 + 100 * i, **whole)
+                                    for i in range(4))).ok()
+    for change in ((), ("--add-nodes", "n2")):
+        command = ("muster", "whatif", "--from", "2000-01-01", *change)
+        text, report = c.run(*command).ok().out, json.loads(c.run(*command, "--json").ok().out)
+        check(re.match(r"no verdict: .*\n  recorded: +1 h 2 min\n  unchanged replays: +2 min", text) and "effect:" not in text
+              and "who waits" not in text, "the report: %s", text)
+        equal((report["baseline"]["reproduced"], effects(report)), (False, []), "the baseline and the effects")
 
 
 @test(sizes="ci full", build="plain", prolog=False)

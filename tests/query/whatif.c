@@ -121,6 +121,16 @@ static struct sch_whatif *told(struct view *v, uint64_t from, const struct sch_w
 	return p.w;
 }
 
+static bool same_life(const struct sch_whatif_life *a, const struct sch_whatif_life *b)
+{
+	const struct sch_whatif_phase *x = a->phases.first, *y = b->phases.first;
+
+	for (; x && y; x = x->next, y = y->next)
+		if (x->from_usec != y->from_usec || x->state != y->state || x->cpus != y->cpus)
+			return false;
+	return !x && !y && memcmp(a, b, offsetof(struct sch_whatif_life, phases)) == 0;
+}
+
 static bool same(struct view *v, uint64_t from)
 {
 	const struct sch_whatif_change none = {0};
@@ -139,7 +149,7 @@ static bool same(struct view *v, uint64_t from)
 		     f->other.starts && f->real.busy_cpu_usec == f->other.busy_cpu_usec;
 	for (const struct sch_whatif_job *j = sch_whatif_job(w, at++); j && equal;
 	     j = sch_whatif_job(w, at++), jobs++)
-		equal = !memcmp(&j->real, &j->other, sizeof j->real);
+		equal = same_life(&j->real, &j->other);
 	if (!equal || !jobs)
 		printf("told again from %llu with nothing changed it differs: first at %llu; %llu of %llu "
 		       "slices equal, %llu moved\n",

@@ -197,7 +197,7 @@ interface MovedJob {
 interface WhatIfReply extends Reply {
   from_usec: number; to_usec: number; all: WaitComparison; replays: number; refused: number; horizon_usec?: number; imported?: boolean;
   change_alone?: { sooner: number; later: number }; demand?: { earlier: Demand; later: Demand; grew: boolean };
-  accounts: WaitComparison[];
+  baseline?: { recorded: number; unchanged: Sample; replays: number; reproduced: boolean }; accounts: WaitComparison[];
   users: WaitComparison[]; shapes: WaitComparison[]; same_start: number; real: Record<Measure, number[]>; what_if: Record<Measure, number[]>; moved: MovedJob[];
 }
 

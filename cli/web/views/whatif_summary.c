@@ -5,6 +5,9 @@
 
 #include <jansson.h>
 #include <stdlib.h>
+#include <string.h>
+
+#include "proto/value/states.h"
 
 enum { SAMPLES = 240, MOVED_MAX = 30 };
 enum measure { PENDING, CPUS, GPUS, MEASURES };
@@ -105,22 +108,30 @@ static void add_interval(int64_t *steps, size_t from, size_t to, int64_t amount)
 	}
 }
 
+/* A phase lasts until the next one begins. */
+static void add_phases(int64_t steps[MEASURES][SAMPLES + 1], const json_t *phases, struct period period)
+{
+	for (size_t i = 0; i < json_array_size(phases); i++) {
+		const json_t *phase = json_array_get(phases, i);
+		const char *state = json_string_value(json_object_get(phase, "state"));
+		size_t from = sample_at(period, number(phase, "from_usec"));
+		size_t to = sample_at(period, number(json_array_get(phases, i + 1), "from_usec"));
+
+		if (state && strcmp(state, mu_job_state_long(JOB_PENDING)) == 0)
+			add_interval(steps[PENDING], from, to, 1);
+		add_interval(steps[CPUS], from, to, number(phase, "cpus"));
+		add_interval(steps[GPUS], from, to, number(phase, "gpus"));
+	}
+}
+
 static json_t *make_series(const json_t *jobs, const char *side, struct period period)
 {
 	int64_t steps[MEASURES][SAMPLES + 1] = {0};
 	json_t *series = json_object();
 
-	for (size_t i = 0; i < json_array_size(jobs); i++) {
-		const json_t *job = json_array_get(jobs, i);
-		const json_t *run = json_object_get(job, side);
-		size_t start = sample_at(period, number(run, "start_usec"));
-		size_t end = sample_at(period, number(run, "end_usec"));
-
-		add_interval(steps[PENDING], sample_at(period, number(job, "submit_usec")),
-			     start < end ? start : end, 1);
-		add_interval(steps[CPUS], start, end, number(job, "cpus"));
-		add_interval(steps[GPUS], start, end, number(job, "gpus"));
-	}
+	for (size_t i = 0; i < json_array_size(jobs); i++)
+		add_phases(steps, json_object_get(json_object_get(json_array_get(jobs, i), side), "phases"),
+			   period);
 	for (enum measure m = 0; m < MEASURES; m++) {
 		json_t *values = json_array();
 		int64_t sum = 0;
@@ -178,6 +189,7 @@ bool view_whatif_summarize(struct mu_view report, struct mu_buf *out)
 	copy_member(summary, whole, "horizon_usec");
 	copy_member(summary, whole, "imported");
 	copy_member(summary, whole, "change_alone");
+	copy_member(summary, whole, "baseline");
 	copy_member(summary, whole, "demand");
 	add_groups(summary, whole, "accounts");
 	add_groups(summary, whole, "users");

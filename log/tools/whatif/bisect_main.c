@@ -69,6 +69,7 @@ struct search {
 	struct whatif_metric good_window, bad_window;
 	struct whatif_measured good, bad;
 	struct chance_comparison regression; /* from the good window to the bad one, in perturbed replays */
+	struct chance_baseline good_baseline, bad_baseline;
 	struct demand demand;
 	unsigned step, steps; /* for the progress line */
 };
@@ -138,7 +139,9 @@ static int look(void *arg, const struct sch_state *st, const struct sch_at *at, 
 /* Replays the interval without C, which may be NULL. The caller ends RET with whatif_done. */
 static int replay(struct search *s, const struct candidate *c, unsigned seed, struct whatif_run *ret, struct mu_err *err)
 {
-	struct whatif_rules rules = {.seed = seed, .present_usec = s->present_usec, .step = s->step++, .steps = s->steps};
+	struct whatif_rules rules = {.seed = seed, .present_usec = s->present_usec, .steps = s->steps};
+
+	rules.step = s->steps && s->step >= s->steps ? s->steps - 1 : s->step++;
 
 	if (c && c->alive) {
 		rules.alive = c->alive;
@@ -166,22 +169,39 @@ static int try_without(struct search *s, struct candidate *c, struct mu_err *err
 	return code;
 }
 
-/* Adds the metric of each perturbed replay without C to BAD, and that of the good window to GOOD unless it is NULL. */
-static int sample(struct search *s, const struct candidate *c, struct chance_sample *good, struct chance_sample *bad,
-		  struct mu_err *err)
+/* Adds the metric of a perturbed replay without C to BAD, and that of the good window to GOOD unless it is NULL. */
+static int sample(struct search *s, const struct candidate *c, unsigned seed, struct chance_sample *good,
+		  struct chance_sample *bad, struct mu_err *err)
 {
+	MU_CLEANUP(whatif_done) struct whatif_run run;
+	int code = replay(s, c, seed, &run, err);
+
+	if (!code)
+		chance_add(bad, whatif_measure(&run, &s->bad_window).other);
+	if (!code && good)
+		chance_add(good, whatif_measure(&run, &s->good_window).other);
+	return code;
+}
+
+static bool misses_record(const struct search *s)
+{
+	return chance_misses_record(&s->good_baseline) || chance_misses_record(&s->bad_baseline);
+}
+
+/* Measures both windows in unchanged replays. An error of a tenth of the regression is harmless in either. */
+static int check_baseline(struct search *s, struct mu_err *err)
+{
+	double least_margin = (s->bad.real - s->good.real) / 10;
+	unsigned count = s->args->replay_count, seed = 1;
 	int code = 0;
 
-	for (unsigned seed = 1; seed <= s->args->replay_count && !code; seed++) {
-		struct whatif_run run;
-
-		code = replay(s, c, seed, &run, err);
-		if (!code)
-			chance_add(bad, whatif_measure(&run, &s->bad_window).other);
-		if (!code && good)
-			chance_add(good, whatif_measure(&run, &s->good_window).other);
-		whatif_done(&run);
-	}
+	for (; seed <= count && !code; seed++)
+		code = sample(s, NULL, seed, &s->regression.without, &s->regression.with, err);
+	chance_judge(&s->regression, 1, 0);
+	s->good_baseline = (struct chance_baseline){s->good.real, s->regression.without, least_margin};
+	s->bad_baseline = (struct chance_baseline){s->bad.real, s->regression.with, least_margin};
+	for (; seed <= CHANCE_BASELINE_FACTOR * count && !code && misses_record(s); seed++)
+		code = sample(s, NULL, seed, &s->good_baseline.replays, &s->bad_baseline.replays, err);
 	return code;
 }
 
@@ -194,14 +214,14 @@ static int confirm(struct search *s, struct mu_err *err)
 			likely++;
 	s->step = (1 + likely) * s->args->replay_count; /* This is the second half of the progress line. */
 	s->steps = 2 * s->step;
-	int code = sample(s, NULL, &s->regression.without, &s->regression.with, err);
+	int code = check_baseline(s, err);
 
-	chance_judge(&s->regression, 1, 0);
-	for (struct candidate *c = s->list; c < s->list + s->count && !code; c++) {
+	for (struct candidate *c = s->list; c < s->list + s->count && !code && !misses_record(s); c++) {
 		if (c->back < likely_share)
 			continue;
 		c->range.without = s->regression.with;
-		code = sample(s, c, NULL, &c->range.with, err);
+		for (unsigned seed = 1; seed <= s->args->replay_count && !code; seed++)
+			code = sample(s, c, seed, NULL, &c->range.with, err);
 		chance_judge(&c->range, likely, 0);
 		if (!c->range.is_judged)
 			c->confirmed = c->back;
@@ -306,9 +326,13 @@ static void print(const struct search *s)
 {
 	const struct args *a = s->args;
 
+	if (misses_record(s))
+		printf("No verdict: replays without any change do not reproduce the record; see muster-whatif(1).\n");
 	printf("%s%s%s\n", a->metric, a->account ? " of account " : "", a->account ? a->account : "");
-	print_window(s, "good:", &s->good_window, &s->good, &s->regression.without);
-	print_window(s, "bad:", &s->bad_window, &s->bad, &s->regression.with);
+	print_window(s, "good:", &s->good_window, &s->good, &s->good_baseline.replays);
+	print_window(s, "bad:", &s->bad_window, &s->bad, &s->bad_baseline.replays);
+	if (misses_record(s))
+		return;
 	if (s->count)
 		printf("\n");
 	for (size_t i = 0; i < s->count; i++)
@@ -334,6 +358,8 @@ static void print_json(const struct search *s)
 	json_unsigned(&j, "left_out", s->left_out);
 	json_unsigned(&j, "replays", s->args->replay_count);
 	chance_json(&j, "range", &s->regression);
+	chance_baseline_json(&j, "good_baseline", &s->good_baseline);
+	chance_baseline_json(&j, "bad_baseline", &s->bad_baseline);
 	demand_json(&j, &s->demand);
 	json_array(&j, "events");
 	for (size_t i = 0; i < s->count; i++) {

@@ -6,6 +6,7 @@
 
 static const double false_alarm_rate = 0.01;
 static const double least_relative_margin = 0.01;
+static const double baseline_tolerance = 0.1;
 
 /* Welford's update. */
 void chance_add(struct chance_sample *sample, double value)
@@ -71,6 +72,15 @@ void chance_judge(struct chance_comparison *c, size_t figures, double least_marg
 	c->is_effect = fabs(c->difference) > c->margin;
 }
 
+bool chance_misses_record(const struct chance_baseline *b)
+{
+	const struct chance_sample *replays = &b->replays;
+	bool is_in_range = replays->min <= b->recorded && b->recorded <= replays->max;
+	double margin = fmax(b->least_margin, baseline_tolerance * replays->mean);
+
+	return replays->count && !is_in_range && fabs(b->recorded - replays->mean) > margin;
+}
+
 static void sample_json(struct mu_json *j, const char *name, const struct chance_sample *sample)
 {
 	json_object(j, name);
@@ -90,5 +100,17 @@ void chance_json(struct mu_json *j, const char *name, const struct chance_compar
 	json_fixed(j, "difference", c->difference, 6);
 	json_fixed(j, "margin", c->margin, 6);
 	json_bool(j, "effect", c->is_effect);
+	json_object_end(j);
+}
+
+void chance_baseline_json(struct mu_json *j, const char *name, const struct chance_baseline *b)
+{
+	if (!b->replays.count)
+		return;
+	json_object(j, name);
+	json_fixed(j, "recorded", b->recorded, 6);
+	sample_json(j, "unchanged", &b->replays);
+	json_unsigned(j, "replays", b->replays.count);
+	json_bool(j, "reproduced", !chance_misses_record(b));
 	json_object_end(j);
 }

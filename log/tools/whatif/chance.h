@@ -26,6 +26,23 @@ struct chance_comparison {
 	bool is_effect;
 };
 
+/* A recorded figure beside the same figure in perturbed replays without any change. */
+struct chance_baseline {
+	double recorded;
+	struct chance_sample replays;
+	double least_margin;
+};
+
+/* Five replays miss a record that is like them one time in three. So more are made while they do, up to this many times
+ * their number. */
+enum { CHANCE_BASELINE_FACTOR = 4 };
+
+/* True if the record lies outside the range of the replays, and further from their mean than both a tenth of that and the
+ * least margin. False without replays. */
+bool chance_misses_record(const struct chance_baseline *b);
+/* Writes object NAME if B has replays. */
+void chance_baseline_json(struct mu_json *j, const char *name, const struct chance_baseline *b);
+
 void chance_add(struct chance_sample *sample, double value);
 /* Fills in the rest of C from its two samples. FIGURES is the number of figures that are searched together. The margin
  * is at least LEAST_MARGIN, and at least a hundredth of the greater mean. */

@@ -4,6 +4,7 @@
 #include "log/tools/whatif/replays.h"
 
 #include "proto/base/map.h"
+#include "proto/base/min_max.h"
 #include "proto/value/units.h"
 
 enum { JOB_KEY_BYTES = 16 };
@@ -29,6 +30,7 @@ struct comparison {
 	struct mu_map by_name[GROUPINGS]; /* -> struct total */
 	struct total *totals;		  /* that of all jobs is the first */
 	size_t total_count;
+	struct chance_baseline *baseline;
 };
 
 static void comparison_done(struct comparison *c)
@@ -96,11 +98,13 @@ static void index_jobs(struct comparison *c, struct whatif_run *exact, struct wh
 	}
 }
 
-/* Adds each group's mean wait in RUN to its sample for SIDE. With OF_RECORD the waits are the recorded ones. */
-static void measure(struct comparison *c, struct whatif_run *run, enum side side, bool of_record)
+/* Sums each group's waits in RUN. With OF_RECORD they are the recorded ones. */
+static void measure(struct comparison *c, struct whatif_run *run, bool of_record)
 {
 	const struct sch_whatif_job *job;
 
+	for (struct total *total = c->totals; total < c->totals + c->total_count; total++)
+		*total = (struct total){.group = total->group};
 	for (size_t i = 0; (job = sch_whatif_job(run->w, i)); i++) {
 		const struct sch_whatif_life *life = of_record ? &job->real : &job->other;
 		uint8_t key[JOB_KEY_BYTES];
@@ -113,13 +117,21 @@ static void measure(struct comparison *c, struct whatif_run *run, enum side side
 			membership->of[k]->jobs++;
 		}
 	}
-	for (struct total *total = c->totals; total < c->totals + c->total_count; total++) {
+}
+
+static void add_mean(struct chance_sample *sample, const struct total *total)
+{
+	if (total->jobs)
+		chance_add(sample, total->wait_sec / total->jobs);
+}
+
+/* Adds each group's mean wait, as last measured, to its sample for SIDE. */
+static void add_to_ranges(const struct comparison *c, enum side side)
+{
+	for (const struct total *total = c->totals; total < c->totals + c->total_count; total++) {
 		struct chance_comparison *range = &total->group->wait_range;
 
-		if (total->jobs)
-			chance_add(side == WITH_CHANGE ? &range->with : &range->without,
-				   total->wait_sec / total->jobs);
-		*total = (struct total){.group = total->group};
+		add_mean(side == WITH_CHANGE ? &range->with : &range->without, total);
 	}
 }
 
@@ -135,12 +147,14 @@ static int replay(struct comparison *c, const struct whatif_run *exact, enum sid
 		rules.parsed_conf = exact->conf;
 	}
 	rules.seed = seed;
-	rules.step = side == WITH_CHANGE ? 2 * seed - 1 : 2 * seed;
 	rules.steps = exact->rules.steps;
+	rules.step = MU_MIN(side == WITH_CHANGE ? 2 * seed : 2 * seed - 1, rules.steps - 1);
 	int code = whatif_tell(exact->view, &rules, exact->asked_from_usec, exact->asked_to_usec, &run, err);
 
 	if (!code)
-		measure(c, &run, side, false);
+		measure(c, &run, false);
+	if (!code && side == WITHOUT_CHANGE)
+		add_mean(&c->baseline->replays, c->totals);
 	whatif_done(&run);
 	return code;
 }
@@ -148,25 +162,39 @@ static int replay(struct comparison *c, const struct whatif_run *exact, enum sid
 int replays_compare(struct whatif_run *exact, unsigned count, struct whatif_groups *groups,
 		    struct mu_err *err)
 {
-	MU_CLEANUP(comparison_done) struct comparison c = {0};
+	MU_CLEANUP(comparison_done) struct comparison c = {.baseline = &groups->baseline};
 	bool against_record = exact->imported.is_set && !exact->imported.has_baseline;
 	int code = 0;
 
 	if (!count || !whatif_moves_starts(exact, groups))
 		return 0;
 	index_jobs(&c, exact, groups);
-	if (against_record)
-		measure(&c, exact, WITHOUT_CHANGE, true);
-	for (unsigned seed = 1; seed <= count && !code; seed++) {
-		code = replay(&c, exact, WITH_CHANGE, seed, err);
-		if (!code && !against_record)
-			code = replay(&c, exact, WITHOUT_CHANGE, seed, err);
+	groups->baseline =
+	    (struct chance_baseline){.recorded = groups->all.real.mean, .least_margin = least_margin_sec};
+	if (against_record) {
+		measure(&c, exact, true);
+		add_to_ranges(&c, WITHOUT_CHANGE);
 	}
+	for (unsigned seed = 1; seed <= count && !code; seed++) {
+		code = replay(&c, exact, WITHOUT_CHANGE, seed, err);
+		if (!code && !against_record) {
+			add_to_ranges(&c, WITHOUT_CHANGE);
+			code = replay(&c, exact, WITH_CHANGE, seed, err);
+		}
+		add_to_ranges(&c, WITH_CHANGE);
+	}
+	for (unsigned seed = count + 1;
+	     seed <= CHANCE_BASELINE_FACTOR * count && !code && chance_misses_record(c.baseline); seed++)
+		code = replay(&c, exact, WITHOUT_CHANGE, seed, err);
 	if (code)
 		return code;
 	groups->replays = count;
-	chance_judge(&groups->all.wait_range, 1, least_margin_sec);
-	for (size_t i = 1; i < c.total_count; i++)
-		chance_judge(&c.totals[i].group->wait_range, c.total_count - 1, least_margin_sec);
+	for (size_t i = 0; i < c.total_count; i++) {
+		struct chance_comparison *range = &c.totals[i].group->wait_range;
+
+		chance_judge(range, i ? c.total_count - 1 : 1, least_margin_sec);
+		if (chance_misses_record(c.baseline))
+			range->is_effect = false;
+	}
 	return 0;
 }

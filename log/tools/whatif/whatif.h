@@ -112,6 +112,7 @@ struct whatif_groups {
 	size_t accounts, users, shapes;
 	uint32_t same, sooner, later; /* jobs by their first start, beside the real one */
 	unsigned replays;	      /* perturbed ones with the change; 0: no range is judged */
+	struct chance_baseline baseline; /* of the mean wait; if it misses the record, no difference is an effect */
 	struct demand demand;
 };
 enum { WHATIF_SHAPE_BYTES = 64 };

@@ -39,9 +39,21 @@ static uint64_t within_period(const struct whatif_run *r, int64_t start_usec, in
 	return start_usec && to > from ? (uint64_t)(to - from) : 0;
 }
 
+/* Adds a run of JOB to LIFE. The job has STATE after it. END_USEC is 0 if the run has not ended. */
+static void add_phases(struct whatif_run *r, const struct sch_whatif_job *job, struct sch_whatif_life *life,
+		       int64_t start_usec, int64_t end_usec, uint32_t state)
+{
+	const struct sch_whatif_phase phases[] = {
+	    {.from_usec = start_usec, .state = JOB_RUNNING, .cpus = job->cpus, .gpus = job->gpus},
+	    {.from_usec = end_usec, .state = state}};
+
+	for (size_t i = 0; i < sizeof phases / sizeof *phases && phases[i].from_usec; i++)
+		sch_whatif_phase_add(&life->phases, job->submit_usec, phases[i], &r->arena);
+}
+
 /* Counts the simulated runs in the what-if lives of WORKLOAD. */
 struct counter {
-	const struct whatif_run *run;
+	struct whatif_run *run;
 	struct imported_workload *workload;
 	uint64_t ended;
 };
@@ -63,6 +75,8 @@ static int count_run(void *arg, enum sch_sim_what what, uint32_t job, const Mu__
 		life->start_usec = simulated->start_usec;
 	life->end_usec = simulated->end_usec;
 	life->ran_usec += usec;
+	add_phases(c->run, &c->workload->recorded[job], life, simulated->start_usec, simulated->end_usec,
+		   simulated->state);
 	/* In this simulation, nothing but a preemption requeues a job. */
 	if (simulated->interruptions > life->preemptions) {
 		life->lost_usec += within_period(c->run, simulated->start_usec + simulated->checkpoint_usec,
@@ -113,6 +127,10 @@ static void report(struct whatif_run *r, struct imported_workload *w, int64_t fi
 			j.real.lost_usec = j.real.ran_usec;
 			j.real.preemptions = 1;
 		}
+		add_phases(r, &j, &j.real, j.real.last_usec, j.real.end_usec, j.real.state);
+		if (!j.refused && !j.other.starts)
+			sch_whatif_phase_add(&j.other.phases, j.submit_usec,
+					     (struct sch_whatif_phase){.state = JOB_PENDING}, &r->arena);
 		j.real.exists = true;
 		j.other.exists = !j.refused;
 		f.horizon_usec = j.real.end_usec > f.horizon_usec ? j.real.end_usec : f.horizon_usec;
@@ -184,6 +202,7 @@ static int compare_with_baseline(struct whatif_run *r, const struct sch_state *p
 	r->imported.has_baseline = count > 0;
 	r->imported.baseline_wait_sec = count ? sum_sec / count : 0;
 	sch_whatif_free(base.w);
+	mu_arena_free(&base.arena);
 	return code;
 }
 

@@ -28,21 +28,23 @@ struct picture {
 	struct mu_buf waits[2];
 };
 
-static void add_run(struct picture *p, const struct sch_whatif_job *j, int side)
+static void add_job(struct picture *p, const struct sch_whatif_job *j, int side)
 {
 	const struct sch_whatif_life *l = side ? &j->other : &j->real;
 	double width = (double)(p->run->to_usec - p->run->from_usec) / WIDTH;
 	double wait = whatif_wait_sec(p->run, l);
-	int64_t until = l->end_usec >= l->last_usec ? l->end_usec : p->run->to_usec;
 
 	if (whatif_compares(j))
 		mu_buf_add(&p->waits[side], &wait, sizeof wait);
-	if (!l->starts || width <= 0)
-		return;
-	double from = (double)(l->last_usec - p->run->from_usec) / width,
-	       to = (double)(until - p->run->from_usec) / width;
-	for (int c = from >= WIDTH ? WIDTH : from > 0 ? (int)from : 0; c < WIDTH && c < to; c++)
-		p->cpus[side][c] += ((c + 1 < to ? c + 1 : to) - (c > from ? c : from)) * j->cpus;
+	for (const struct sch_whatif_phase *phase = l->phases.first; phase && width > 0;
+	     phase = phase->next) {
+		int64_t until_usec = phase->next ? phase->next->from_usec : p->run->to_usec;
+		double from = (double)(phase->from_usec - p->run->from_usec) / width;
+		double to = (double)(until_usec - p->run->from_usec) / width;
+
+		for (int c = (int)fmin(fmax(from, 0), WIDTH); phase->cpus && c < WIDTH && c < to; c++)
+			p->cpus[side][c] += (fmin(c + 1, to) - fmax(c, from)) * phase->cpus;
+	}
 }
 
 static void put_escaped(FILE *out, char *text)
@@ -206,8 +208,8 @@ int whatif_picture(const struct whatif_run *r, const char *path, struct mu_err *
 	if (!p.out)
 		return mu_fail(err, MU_EIO, "%s: %s", path, strerror(errno));
 	for (const struct sch_whatif_job *j = whatif_next_job(r, &at); j; j = whatif_next_job(r, &at)) {
-		add_run(&p, j, 0);
-		add_run(&p, j, 1);
+		add_job(&p, j, 0);
+		add_job(&p, j, 1);
 	}
 	put_head(&p);
 	put_cpus(&p);

@@ -330,11 +330,9 @@ static void print_work(FILE *out, const struct whatif_run *r, const struct whati
 		work_row(out, g->account[i].name, "real", &g->account[i].real);
 		work_row(out, "", "what-if", &g->account[i].other);
 	}
+	fputs("A run that is reclaimed or preempted loses its work since the last checkpoint that it has reported.\n", out);
 	if (r->rules.checkpoint_sec)
-		fputs("A run that is reclaimed or preempted loses all its work in the real rows, and that since its last\n"
-		      "checkpoint in the what-if.\n", out);
-	else
-		fputs("All of a run that is reclaimed or preempted counts as lost; --checkpoint-interval assumes checkpoints.\n", out);
+		fputs("The assumed checkpoints count only in the what-if.\n", out);
 }
 
 static int by_difference(const void *a, const void *b)
@@ -410,29 +408,44 @@ static void print_range(FILE *out, const struct whatif_run *r, const struct chan
 	print_sample(out, against_slurm ? "under Muster:" : "with the change:", &range->with);
 }
 
+static void print_missed_record(FILE *out, const struct whatif_run *r, const struct chance_baseline *baseline)
+{
+	fputs("no verdict: replays without any change do not reproduce the recorded mean wait\n", out);
+	fprintf(out, "  %-20s %s\n", "recorded:", readable_duration(baseline->recorded).text);
+	print_sample(out, "unchanged replays:", &baseline->replays);
+	fprintf(out, "  The what-if figures below predict nothing for this period: %s.\n",
+		r->imported.is_set ? "imported history has no outages, reservations or past limits"
+				   : "muster-whatif(1) lists what a replay leaves out");
+}
+
 /* The answer, and what the reader must know to judge it. */
 static void print_verdict(FILE *out, const struct whatif_run *r, const struct whatif_groups *g)
 {
 	const struct sch_whatif_figures *f = sch_whatif_figures(r->w);
 	MU_CLEANUP(mu_buf_free) struct mu_buf growth = {0};
+	bool has_verdict = !chance_misses_record(&g->baseline);
 
 	if (f->refused)
 		fprintf(out, "warning: %u jobs are rejected (see below); they count as later, and add no wait or utilisation\n",
 			f->refused);
-	if (g->all.wait_range.is_judged)
+	if (has_verdict && g->all.wait_range.is_judged) {
 		print_range(out, r, &g->all.wait_range);
-	else if (!g->replays && whatif_moves_starts(r, g))
+		if (!r->imported.is_set || r->imported.has_baseline)
+			fprintf(out, "  %-20s %s, which unchanged replays reproduce\n", "recorded:",
+				readable_duration(g->baseline.recorded).text);
+	} else if (!g->replays && whatif_moves_starts(r, g))
 		fputs("warning: one replay cannot tell an effect from chance; leave out --replays 0\n", out);
 	if (g->demand.grew) {
 		demand_describe(&g->demand, &growth);
 		fprintf(out, "note: demand grew %s between the halves of the period, which lengthens waits by itself\n",
 			(char *)growth.data);
 	}
-	if (g->replays) {
+	if (g->replays && has_verdict) {
 		print_all_affected(out, g, true);
 		print_all_affected(out, g, false);
-		fputs("\nThe rest is one replay with the recorded run times. Its differences include chance.\n", out);
 	}
+	if (g->replays)
+		fputs("\nThe rest is one replay with the recorded run times. Its differences include chance.\n", out);
 }
 
 void whatif_changes(const struct whatif_run *r, struct mu_buf *out)
@@ -460,7 +473,7 @@ static void assumptions(const struct whatif_run *r, const struct sch_whatif_figu
 	fprintf(out,
 		"\nkept: the times of submissions, admin actions and node events; the times and work limits "
 		"of %llu scheduling decisions;\n"
-		"      each job run's launch delay, run time and outcome, relative to its start\n",
+		"      each job's launch delay, amount of work, checkpoints and outcome, relative to its start\n",
 		(unsigned long long)f->slices);
 	fprintf(
 	    out,
@@ -468,7 +481,7 @@ static void assumptions(const struct whatif_run *r, const struct sch_whatif_figu
 	    "job's other run,\n"
 	    "      or until the time limit (%llu have no limit and keep running); %llu decisions added where "
 	    "scheduling was due\n"
-	    "      and none was recorded within a second; node status reported with a moved run is ignored\n",
+	    "      and none was recorded within a second\n",
 	    (unsigned long long)f->moved, (unsigned long long)f->assumed, (unsigned long long)f->endless,
 	    (unsigned long long)f->own);
 	if (f->refused)
@@ -503,6 +516,8 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 
 	MU_CLEANUP(mu_buf_free) struct mu_buf changes = {0};
 	whatif_changes(r, &changes);
+	if (chance_misses_record(&g->baseline))
+		print_missed_record(out, r, &g->baseline);
 	fprintf(out, "changed:%s\n", (char *)changes.data);
 	if (r->rules.coordinator)
 		fputs("only the jobs of the accounts that you coordinate are counted; utilisation is the cluster's\n", out);
@@ -625,6 +640,16 @@ static void job_run(struct mu_json *j, const char *name, const struct sch_whatif
 	json_number(j, "start_usec", l->start_usec);
 	json_number(j, "end_usec", l->end_usec < l->last_usec ? 0 : l->end_usec);
 	json_text(j, "state", mu_job_state_long(l->state));
+	json_array(j, "phases");
+	for (const struct sch_whatif_phase *phase = l->phases.first; phase; phase = phase->next) {
+		json_object(j, NULL);
+		json_number(j, "from_usec", phase->from_usec);
+		json_text(j, "state", mu_job_state_long(phase->state));
+		json_unsigned(j, "cpus", phase->cpus);
+		json_unsigned(j, "gpus", phase->gpus);
+		json_object_end(j);
+	}
+	json_array_end(j);
 	json_object_end(j);
 }
 
@@ -679,6 +704,7 @@ void whatif_json(const struct whatif_run *r, const struct whatif_groups *g, bool
 	}
 	whatif_slurm_queue(r, &j, NULL);
 	json_unsigned(&j, "replays", g->replays);
+	chance_baseline_json(&j, "baseline", &g->baseline);
 	if (!r->rules.coordinator)
 		demand_json(&j, &g->demand);
 	json_unsigned(&j, "slices", f->slices);

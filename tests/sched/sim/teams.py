@@ -181,6 +181,21 @@ class Teams(unittest.TestCase):
         self.assertEqual([round(report[side]["lost_gpu_hours"] * 3600 / 8) for side in ("real", "what_if")], [3900, 300])
         self.assertEqual([round(report[side]["useful_gpu_hours"] * 3600) for side in ("real", "what_if")], [82400, 82400])
 
+    def test_recorded_checkpoints(self):
+        """The record reclaims a job of 10,000 s after its checkpoint at 3,600 s. In a replay it has the same work and checkpoints."""
+        self.sim("team,submit,duration,gpus\nolder,0,10000,8\nowner,3900,600,4\nother,7500,600,4\nlate,30000,1,1\n",
+                 *QUOTA, *HOURLY, "--into", "archive")
+        without_quota = ("--set", "account:owner:QuotaTRES=gres/gpu=0")
+        for change, runs, lost_sec in (((), [(0, 3900), (4500, 10900)], 300), (without_quota, [(0, 10000)], 0),
+                                       ((*without_quota, "account:other:QuotaTRES=gres/gpu=4"), [(0, 7500), (8100, 10900)], 300)):
+            with self.subTest(change):
+                report = json.loads(self.history("whatif", "archive", "--from", "@1", "--jobs", "--replays", "0", *change).stdout)
+                job = report["jobs"][0]
+                phases = [((phase["from_usec"] - job["submit_usec"]) // 10**6, phase["gpus"]) for phase in job["what_if"]["phases"]]
+                self.assertEqual([(start, end) for (start, gpus), (end, _) in zip(phases, phases[1:]) if gpus], runs)
+                self.assertAlmostEqual(report["all"]["what_if"]["lost_gpu_hours"], 8 * lost_sec / 3600, 4)
+                self.assertAlmostEqual(report["all"]["real"]["lost_gpu_hours"], 8 * 300 / 3600, 4)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -75,11 +75,11 @@ const chartCard = (reply, measure, title) => card(title,
   lineChart(title, { from: reply.from_usec, to: reply.to_usec },
     [{ values: reply.real[measure], color: REAL }, { values: reply.what_if[measure], color: WHAT_IF }]));
 
-/** @param {WhatIfReply} reply */
-const waitsCard = (reply) => card("Mean wait by account", table([
+/** @param {WhatIfReply} reply @param {boolean} hasVerdict */
+const waitsCard = (reply, hasVerdict) => card("Mean wait by account", table([
   { label: "Account", cell: (group) => (group === reply.all ? h("strong", {}, "All") : group.name || "(no account)") },
-  { label: "Change", cell: change, kind: "number" },
-  { label: "Chance", cell: margin, kind: "number" },
+  { label: "Change", cell: hasVerdict ? change : () => NONE, kind: "number" },
+  { label: "Chance", cell: hasVerdict ? margin : () => NONE, kind: "number" },
   { label: `Wait ${sideNames(reply)[0]}`, cell: (group) => replayedWait(group, "without"), kind: "number" },
   { label: `Wait ${sideNames(reply)[1]}`, cell: (group) => replayedWait(group, "with"), kind: "number" },
   { label: "Jobs", cell: (group) => count(group.jobs), kind: "number" },
@@ -119,29 +119,41 @@ const movedCard = ({ moved }) => card("Jobs that moved most", !moved.length ? em
   },
 ], moved));
 
+/** @param {NonNullable<WhatIfReply["baseline"]>} baseline @param {boolean} [imported] */
+const missedRecord = ({ recorded, unchanged, replays }, imported) => [
+  notice("warn", h("strong", {}, "No verdict: "), "replays without any change do not reproduce what happened, so they predict nothing for this period. ",
+    imported && "Imported history has no outages, reservations or past limits."),
+  tiles([
+    ["Recorded mean wait", seconds(recorded)],
+    [`Mean wait in ${replays} unchanged replays`, seconds(unchanged.mean), spread(unchanged)],
+  ]),
+];
+
 /** @param {WhatIfReply} reply @returns {Child} */
 export function comparison(reply) {
-  const { all } = reply;
+  const { all, baseline } = reply;
+  const isReproduced = !baseline || baseline.reproduced;
   const hasGpus = [...reply.real.gpus, ...reply.what_if.gpus].some(Boolean);
   const range = all.wait_mean_range;
   return [
-    verdict(reply),
+    isReproduced ? verdict(reply) : missedRecord(baseline, reply.imported),
     reply.refused > 0 && notice("warn", `${plural(reply.refused, "job")} would be rejected. Rejected jobs count as later, and add no wait.`),
     demandNotice(reply),
-    tiles([
+    isReproduced && tiles([
       [`Mean wait ${sideNames(reply)[0]}`, replayedWait(all, "without"), range && spread(range.without)],
       [`Mean wait ${sideNames(reply)[1]}`, replayedWait(all, "with"), range && spread(range.with)],
     ]),
+    isReproduced && baseline && h("p", {}, `The recorded mean wait is ${seconds(baseline.recorded)}, which unchanged replays reproduce.`),
     h("p", { class: "muted" }, `The ${count(all.jobs)} jobs submitted from ${dateTime(reply.from_usec)} to ${dateTime(reply.to_usec)}. `,
       `Waits count from when a job became eligible, and those of pending jobs up to ${dateTime(reply.horizon_usec || reply.to_usec)}. `,
       reply.replays > 0 && `The ranges come from ${reply.replays} replays with slightly perturbed run times and priority weights.`),
-    waitsCard(reply),
+    waitsCard(reply, isReproduced),
     losersCard(reply),
     h("p", { class: "muted" }, "The rest is one replay with the recorded run times. Its differences include chance."),
     tiles([["Jobs that start sooner", count(all.sooner)], ["Jobs that start later", count(all.later)], ["Jobs unchanged", count(reply.same_start)]]),
     h("div", { class: "columns" },
       chartCard(reply, "pending", "Jobs waiting"),
-      hasGpus ? chartCard(reply, "gpus", "GPUs that these jobs hold") : chartCard(reply, "cpus", "CPUs that these jobs hold")),
+      hasGpus ? chartCard(reply, "gpus", "GPUs that these jobs use") : chartCard(reply, "cpus", "CPUs that these jobs use")),
     movedCard(reply),
   ];
 }
