@@ -34,15 +34,15 @@ int sch_explain_wait(const struct sch_state *st, const struct sch_wait_question 
 Mu__WaitCause sch_explain_cause(const struct sch_state *st, const struct sch_wait_question *question,
 				int64_t *steps_left, struct mu_arena *arena, Mu__Obstacle **ret_obstacle);
 
-/* Fills the help_ fields of RET with the smallest changes, of one option each, with which job ID would start by BY_USEC.
- * A time up to sch_now_usec means at once. MU_ENOENT if the job is not pending. */
-int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, int64_t *steps_left,
-		     struct mu_arena *arena, Mu__WhyRow *ret);
+/* Fills the help_ fields of RET with the smallest changes, of one option each, with which the job or task of QUESTION would
+ * start by BY_USEC. A time up to sch_now_usec means at once. MU_ENOENT if the job is not pending. */
+int sch_explain_help(const struct sch_state *st, const struct sch_wait_question *question, int64_t by_usec,
+		     int64_t *steps_left, struct mu_arena *arena, Mu__WhyRow *ret);
 
 /* Adds to RET, which has the changes for a start at once, those that save at least a tenth of the wait for START_USEC.
  * That is INT64_MAX for a job without an expected start. Both functions put the earliest start first. */
-void sch_explain_sooner(const struct sch_state *st, uint32_t id, int64_t start_usec, int64_t *steps_left,
-			struct mu_arena *arena, Mu__WhyRow *ret);
+void sch_explain_sooner(const struct sch_state *st, const struct sch_wait_question *question,
+			int64_t start_usec, int64_t *steps_left, struct mu_arena *arena, Mu__WhyRow *ret);
 
 /* Which of two jobs the scheduler serves first, and why. NULL unless both are in the queue. */
 Mu__QueueOrder *sch_explain_order(const struct sch_state *st, uint32_t id, uint32_t other_id,

@@ -638,13 +638,14 @@ int muster_why(struct cli *c, size_t count, char **words)
 		return 0;
 	}
 	name_root_holder(c, why->wait);
-	why_extend_wait((Mu__WhyRow *)why, c->now_usec);
+	int64_t end_usec = why_extend_wait((Mu__WhyRow *)why, c->now_usec);
+
 	for (size_t i = 0; i < why->n_run_end; i++)
 		runs_name_author(runs, run_count, why->run_end[i], &c->arena);
 	if (json) {
 		struct cli_model m = {0};
 		cli_model_begin(c, &m);
-		why_json(&m.json, why, service_text, c->now_usec);
+		why_json(&m.json, why, service_text, end_usec);
 		put_runs(&m.json, runs, run_count);
 		why_put_story(c, &m.json, why);
 		why_put_phases(&m.json, why);

@@ -15,10 +15,10 @@
 
 enum { SETTINGS_MAX = 6, CHANGES_MAX = 2, SECOND_USEC = 1000000 };
 
-void why_extend_wait(Mu__WhyRow *why, int64_t now_usec)
+int64_t why_extend_wait(Mu__WhyRow *why, int64_t now_usec)
 {
-	if (!why->wait || !why->story || !why->story->n_period)
-		return;
+	if (!why->n_span || why->span[why->n_span - 1]->has_to_usec || !why->story || !why->story->n_period)
+		return now_usec;
 	Mu__WaitPart *last = why->story->period[why->story->n_period - 1];
 	int64_t usec = MU_MAX(now_usec - last->from_usec - last->usec, 0);
 
@@ -33,6 +33,7 @@ void why_extend_wait(Mu__WhyRow *why, int64_t now_usec)
 			share->detail[0]->usec += usec;
 		share->usec += usec;
 	}
+	return last->from_usec + last->usec;
 }
 
 /* ---- sentences ---- */

@@ -50,6 +50,27 @@ static bool sets_limit(const Mu__Limits *limits, const char *name)
 	return false;
 }
 
+static bool names_tres(Mu__TresCount *const *list, size_t count, const char *tres)
+{
+	for (size_t i = 0; i < count; i++)
+		if (is_same(list[i]->name, tres))
+			return true;
+	return false;
+}
+
+/* Whether LIMITS has a setting that the quota obstacle O rests on. */
+static bool sets_quota(const Mu__Limits *limits, const Mu__Obstacle *o)
+{
+	const char *tres = o->quota[0]->tres;
+
+	if (o->reason == REASON_AccountBorrowLimit &&
+	    names_tres(limits->borrow_tres, limits->n_borrow_tres, tres))
+		return true;
+	if (o->reason == REASON_AccountLendLimit && names_tres(limits->lend_tres, limits->n_lend_tres, tres))
+		return true;
+	return names_tres(limits->quota_tres, limits->n_quota_tres, tres);
+}
+
 static bool changes_accounting(const Mu__AccountsChange *change, const Mu__JobRow *job, const Mu__Obstacle *o)
 {
 	const Mu__WaitLimit *limit = o->limit ? o->limit : o->other_limit;
@@ -67,10 +88,7 @@ static bool changes_accounting(const Mu__AccountsChange *change, const Mu__JobRo
 	if (limit)
 		return !of_qos && is_same(assoc->account, limit->owner) &&
 		       sets_limit(assoc->limits, limit->name);
-	bool sets_quota =
-	    assoc->limits->n_quota_tres || assoc->limits->n_borrow_tres || assoc->limits->n_lend_tres;
-
-	return sets_quota && o->n_quota && is_same(assoc->account, o->quota[0]->account);
+	return o->n_quota && is_same(assoc->account, o->quota[0]->account) && sets_quota(assoc->limits, o);
 }
 
 static bool changes_partition(const Mu__PartitionConf *conf, const Mu__Obstacle *o)

@@ -520,7 +520,7 @@ static int say_before(struct why *w, uint32_t other)
 /* The start that advice has to beat. INT64_MAX: time alone does not start the job; 0: unknown. */
 static int64_t start_to_beat(const struct why *w)
 {
-	if (!w->row.wait || w->row.wait->earlier_tasks)
+	if (!w->row.wait)
 		return 0;
 	int64_t start_usec = w->row.wait->start_usec;
 
@@ -529,13 +529,14 @@ static int64_t start_to_beat(const struct why *w)
 
 static int find_help(struct why *w, const struct sch_state *st, void *arg)
 {
+	struct sch_wait_question question = story_question(w->a, w->row.job, sch_pos(st) < w->own_pos);
 	int64_t by = w->a->query->help_by_usec;
 
 	w->steps_left = SCH_FORECAST_STEPS;
-	int code = sch_explain_help(st, w->id, by ? by : sch_now_usec(st), &w->steps_left, w->a->arena, &w->row);
+	int code = sch_explain_help(st, &question, by ? by : sch_now_usec(st), &w->steps_left, w->a->arena, &w->row);
 
 	if (code == 0 && !by && start_to_beat(w))
-		sch_explain_sooner(st, w->id, start_to_beat(w), &w->steps_left, w->a->arena, &w->row);
+		sch_explain_sooner(st, &question, start_to_beat(w), &w->steps_left, w->a->arena, &w->row);
 	return code;
 }
 

@@ -6,7 +6,6 @@
 #include "proto/value/spec_hints.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/describe.h"
-#include "sched/explain/forecast.h"
 #include "sched/job/resolve.h"
 #include "sched/policy/limit.h"
 #include "sched/record/intern.h"
@@ -83,15 +82,32 @@ static bool makes_a_difference(const struct sch_change_trials *t, const Mu__JobS
 	return !(same_times && same_rights && same_wishes && same_waits);
 }
 
-void sch__change_trials_init(const struct sch_state *st, const struct sch_job *job, int64_t by_usec,
+static uint32_t count_earlier_tasks(struct sch_job_task task)
+{
+	const struct sch_job *job = task.job;
+	uint32_t count = 0;
+
+	if (!job->tasks)
+		return 0;
+	uint32_t own = mu_tasks_ordinal(&job->array->tasks, task.task);
+
+	for (uint32_t n = mu_runs_next(job->tasks, 0); n < own; n = mu_runs_next(job->tasks, n + 1))
+		count++;
+	return count;
+}
+
+void sch__change_trials_init(const struct sch_state *st, struct sch_job_task task, int64_t by_usec,
 			     int64_t *steps_left, struct mu_arena *arena, struct sch_change_trials *ret)
 {
+	const struct sch_job *job = task.job;
 	const struct sch_person *who = job->who;
 	Mu__JobSpec *spec = &ret->spec;
 
 	*ret = (struct sch_change_trials){.st = st,
 					  .job = job,
 					  .tasks = sch__tasks_to_change(job, arena),
+					  .task = task,
+					  .earlier_tasks = count_earlier_tasks(task),
 					  .by_usec = by_usec,
 					  .arena = arena,
 					  .steps_left = steps_left,
@@ -125,18 +141,6 @@ void sch__change_trials_init(const struct sch_state *st, const struct sch_job *j
 }
 
 /* ---- events ---- */
-
-char *sch__tasks_to_change(const struct sch_job *job, struct mu_arena *arena)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
-
-	if (!job->array || job->array->id != job->id)
-		return NULL;
-	if (!job->tasks)
-		return mu_arena_printf(arena, "%u", job->task);
-	mu_runs_print(job->tasks, &job->array->tasks, 0, &list);
-	return mu_arena_strdup(arena, (const char *)list.data);
-}
 
 static Mu__Event update_event(const struct sch_change_trials *t, const struct sch_job_change *change)
 {
@@ -278,23 +282,25 @@ static bool simulate(const struct sch_change_trials *t, const struct sch_job_cha
 		id = resubmit(t, change, copy, &changes);
 	else if (change)
 		id = update(t, change, copy, &changes);
-	struct sch_forecast_options options = {.job = id, .until_usec = t->by_usec};
-	struct sch_forecast *future = id ? sch_forecast_run(copy, &options, &steps_left) : NULL;
-	const struct sch_forecast_run *run = sch__forecast_task(future, id, 0);
-	bool is_known = !run || !run->is_rough;
+	bool is_same_array = t->task.has_task && id == t->job->id;
+	/* A new submission has all tasks of the array again, and the first stands for the next. */
+	bool names_task = is_same_array || t->earlier_tasks;
+	MU_CLEANUP(sch__trial_done)
+	struct sch_trial trial =
+	    sch__trial_run(copy, is_same_array ? t->job->array->id : id, names_task ? &t->task.task : NULL,
+			   t->by_usec, &steps_left, t->arena);
 
-	if (is_known)
+	if (trial.is_known)
 		*ret = (struct sch_change_result){.verdict = SCH_CHANGE_FAILS, .is_simulated = true};
-	if (is_known && run && run->order) {
+	if (trial.is_known && trial.run->order) {
 		ret->verdict = SCH_CHANGE_HELPS;
-		ret->start_usec = run->plan.start_usec;
-		ret->nodes = sch__describe_text(run->plan.nodes, t->arena);
-		count_victims(t, future, id, ret);
+		ret->start_usec = trial.run->plan.start_usec;
+		ret->nodes = sch__describe_text(trial.run->plan.nodes, t->arena);
+		count_victims(t, trial.future, id, ret);
 	}
-	sch_forecast_free(future);
 	sch_state_free(copy);
 	*t->steps_left -= allowed - steps_left;
-	return is_known;
+	return trial.is_known;
 }
 
 struct sch_change_result sch__try_change(struct sch_change_trials *t, const struct sch_job_change *change)
@@ -318,10 +324,13 @@ struct sch_change_result sch__try_change(struct sch_change_trials *t, const stru
 	t->count++;
 	if (is_eligible(t, &spec) && !t->job->het_count)
 		now = sch__try_start(t->st, &changed.job, t->steps_left, t->arena);
-	if (now.start_usec && now.start_usec <= t->by_usec)
+	bool next_task_starts = now.start_usec && now.start_usec <= t->by_usec;
+
+	if (next_task_starts && !t->earlier_tasks)
 		return (struct sch_change_result){
 		    .verdict = SCH_CHANGE_HELPS, now.start_usec, now.nodes, .preempts = now.preempts};
-	bool needs_simulation = t->job->het_count || t->by_usec > t->st->cluster->now_usec;
+	bool needs_simulation =
+	    next_task_starts || t->job->het_count || t->by_usec > t->st->cluster->now_usec;
 
 	if (needs_simulation && !simulate(t, change, &result))
 		t->is_cut = true;

@@ -1,12 +1,13 @@
 /* sched/explain/change_trial.h: whether one change of a pending job lets it start in time.
  *
  * The changed job is first tried with the search of a scheduling cycle, which is cheap and needs no copy of the state.
- * A later start, and any start of a heterogeneous job, takes a simulation: the change is applied to a copy as its owner
- * would make it, and the scheduler runs forward. Where that is too much work, the change is not advised. */
+ * A later start, and any start of a heterogeneous job or of a task that is not the next, takes a trial (trial.h) on a copy
+ * to which the change is applied as its owner would make it. Where that is too much work, the change is not advised. */
 #ifndef SCHED_EXPLAIN_CHANGE_TRIAL_H
 #define SCHED_EXPLAIN_CHANGE_TRIAL_H
 
 #include "sched/explain/imagined.h"
+#include "sched/explain/trial.h"
 
 enum sch_change_method { SCH_BY_UPDATE, SCH_BY_START_NOW, SCH_BY_RELEASE, SCH_BY_RESUBMISSION };
 
@@ -36,7 +37,9 @@ struct sch_change_result {
 struct sch_change_trials {
 	const struct sch_state *st;
 	const struct sch_job *job;
-	char *tasks; /* see sch__tasks_to_change */
+	char *tasks;		  /* see sch__tasks_to_change */
+	struct sch_job_task task; /* that is to start */
+	uint32_t earlier_tasks;	  /* of its record */
 	int64_t by_usec;
 	struct mu_arena *arena;
 	int64_t *steps_left;
@@ -48,7 +51,7 @@ struct sch_change_trials {
 	bool is_cut; /* some trial was left out or not finished */
 };
 
-void sch__change_trials_init(const struct sch_state *st, const struct sch_job *job, int64_t by_usec,
+void sch__change_trials_init(const struct sch_state *st, struct sch_job_task task, int64_t by_usec,
 			     int64_t *steps_left, struct mu_arena *arena, struct sch_change_trials *ret);
 /* Whether the job's owner may make CHANGE with scontrol update, as far as its fields decide that. */
 bool sch__owner_may_update(const struct sch_change_trials *t, const struct sch_job_change *change);
@@ -58,9 +61,5 @@ struct sch_change_result sch__try_no_change(struct sch_change_trials *t);
 /* Repeats a trial that has helped as a simulation, if that is not too much work. */
 struct sch_change_result sch__confirm_change(struct sch_change_trials *t, const struct sch_job_change *change,
 					     struct sch_change_result result);
-
-/* The ID of an array also names its running tasks, which advice must not shrink or cut short. So if the pending JOB has that
- * ID, this is the list of its own tasks; else NULL. */
-char *sch__tasks_to_change(const struct sch_job *job, struct mu_arena *arena);
 
 #endif

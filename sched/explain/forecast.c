@@ -35,6 +35,7 @@ struct sch_forecast {
 	struct mu_arena arena;
 	struct mu_map records; /* by ID */
 	struct mu_map runs;    /* by run_key */
+	const struct sch_forecast_run *awaited;
 };
 
 struct recorder {
@@ -72,6 +73,11 @@ const struct sch_forecast_run *sch__forecast_run(const struct sch_forecast *fore
 	    forecast ? mu_map_get_u64(&forecast->runs, key_of(job, task)) : NULL;
 
 	return run ? run : &unknown_run;
+}
+
+const struct sch_forecast_run *sch__forecast_awaited(const struct sch_forecast *forecast)
+{
+	return forecast->awaited ? forecast->awaited : &unknown_run;
 }
 
 const struct sch_forecast_run *sch__forecast_task(const struct sch_forecast *forecast, uint32_t id,
@@ -155,6 +161,8 @@ static void add_pending(struct recorder *r, const struct sch_job *job, uint32_t 
 
 		record->run[i] = (struct sch_forecast_run){.was_pending = true, .plan = MU__TASK_PLAN__INIT};
 		mu_map_put_u64(&f->runs, key, &record->run[i]);
+		if (is_wanted && options->job)
+			f->awaited = &record->run[i];
 		if (is_wanted && !never_starts(job))
 			mu_map_put_u64(&r->awaited, key, &record->run[i]);
 	}
@@ -196,6 +204,7 @@ static void record_start(struct sch_simulation *s, const struct sch_job *job, ui
 	run->is_rough = s->is_rough;
 	run->last_reason = last_reason;
 	run->cpus = job->cpus_total;
+	run->eligible_usec = job->eligible_usec;
 	run->is_within_quota = job->run->homes != NULL;
 	run->partition = sch__describe_text(sch__text(job->partition), arena);
 	run->qos = sch__describe_text(sch__text(job->qos), arena);

@@ -14,6 +14,7 @@ struct sch_forecast_run {
 	    last_reason; /* for which the scheduler refused it last; REASON_None if it started once it was eligible */
 	uint32_t preempted_by;
 	uint32_t cpus;
+	int64_t eligible_usec;
 	int64_t end_usec;  /* 0: unknown */
 	Mu__TaskPlan plan; /* its start, with nodes if those are known */
 	char *partition, *qos;
@@ -22,6 +23,8 @@ struct sch_forecast_run {
 /* Of JOB, or of its task with the index *TASK. Never NULL: all zeros if FORECAST, which may be NULL, knows nothing. */
 const struct sch_forecast_run *sch__forecast_run(const struct sch_forecast *forecast,
 						 const struct sch_job *job, const uint32_t *task);
+/* The same for the job or task at whose start the forecast was to stop. */
+const struct sch_forecast_run *sch__forecast_awaited(const struct sch_forecast *forecast);
 /* The same for the task at POSITION among those that wait in the record ID; NULL after the last that is known. */
 const struct sch_forecast_run *sch__forecast_task(const struct sch_forecast *forecast, uint32_t id,
 						  uint32_t position);

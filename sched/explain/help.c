@@ -517,11 +517,13 @@ static void try_throttle(struct search *s)
 	const struct sch_array *array = s->t.job->array;
 	struct sch_job_change change = no_change();
 
-	if (!is_throttled(s->t.job))
+	if (!array || !array->throttle)
+		return;
+	change.throttle = sch__throttle_taken(s->t.job) + s->t.earlier_tasks + 1;
+	if (change.throttle <= array->throttle)
 		return;
 	select_field(s, PB_JobSpec_array);
 	s->o.key = "ArrayTaskThrottle";
-	change.throttle = sch__throttle_taken(s->t.job) + 1;
 	struct sch_change_result result = try_change(s, &change);
 
 	advise(s, &change, result, number_text(s, array->throttle), number_text(s, change.throttle));
@@ -604,21 +606,23 @@ static void try_options_of_leader(struct search *own)
 		return;
 	struct search s = {.leader_id = leader->id, .wants_earliest = own->wants_earliest, .ret = own->ret};
 
-	sch__change_trials_init(st, leader, own->t.by_usec, own->t.steps_left, own->t.arena, &s.t);
+	sch__change_trials_init(st, sch__job_task(leader, NULL), own->t.by_usec, own->t.steps_left,
+				own->t.arena, &s.t);
 	try_all_options(&s);
 	own->t.count += s.t.count;
 	own->t.is_cut = own->t.is_cut || s.t.is_cut;
 }
 
-int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, int64_t *steps_left,
-		     struct mu_arena *arena, Mu__WhyRow *ret)
+int sch_explain_help(const struct sch_state *st, const struct sch_wait_question *question, int64_t by_usec,
+		     int64_t *steps_left, struct mu_arena *arena, Mu__WhyRow *ret)
 {
-	const struct sch_job *job = sch__job(st, id);
+	const struct sch_job *job = sch__job(st, question->job);
 	struct search s = {.ret = ret};
 
 	if (!job || job->state != JOB_PENDING || !sch__first_part(st, job))
 		return MU_ENOENT;
-	sch__change_trials_init(st, job, MU_MAX(by_usec, st->cluster->now_usec), steps_left, arena, &s.t);
+	sch__change_trials_init(st, sch__job_task(job, question->task),
+				MU_MAX(by_usec, st->cluster->now_usec), steps_left, arena, &s.t);
 	ret->help = mu_arena_alloc(arena, HELP_LIST_MAX * sizeof(void *));
 	ret->help_tried_what = mu_arena_alloc(arena, HELP_LIST_MAX * sizeof(void *));
 	ret->n_help = ret->n_help_tried_what = 0;
@@ -638,8 +642,8 @@ int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, i
 	return 0;
 }
 
-void sch_explain_sooner(const struct sch_state *st, uint32_t id, int64_t start_usec, int64_t *steps_left,
-			struct mu_arena *arena, Mu__WhyRow *ret)
+void sch_explain_sooner(const struct sch_state *st, const struct sch_wait_question *question,
+			int64_t start_usec, int64_t *steps_left, struct mu_arena *arena, Mu__WhyRow *ret)
 {
 	int64_t now_usec = st->cluster->now_usec;
 	int64_t wait_usec = MU_MIN(start_usec - now_usec, SCH_NO_LIMIT_SEC / 2 * SCH_USEC);
@@ -647,7 +651,8 @@ void sch_explain_sooner(const struct sch_state *st, uint32_t id, int64_t start_u
 
 	if (wait_usec < MINUTE_SEC * SCH_USEC || (ret->n_help && !ret->help[0]->to))
 		return;
-	sch__change_trials_init(st, sch__job(st, id), now_usec + wait_usec / 10 * 9, steps_left, arena, &s.t);
+	sch__change_trials_init(st, sch__job_task(sch__job(st, question->job), question->task),
+				now_usec + wait_usec / 10 * 9, steps_left, arena, &s.t);
 	try_all_options(&s);
 	try_options_of_leader(&s);
 	ret->help_tried += s.t.count;

@@ -72,14 +72,12 @@ static uint32_t count_tasks_ahead(const struct sch_obstacles *o, const struct sc
 	return count;
 }
 
-struct sch_job_list sch__rivals_ahead(const struct sch_obstacles *o, sch_rival_test is_rival, const void *arg,
-				      uint32_t *ret_tasks)
+uint32_t sch__sort_rivals(const struct sch_obstacles *o, sch_rival_test is_rival, const void *arg,
+			  struct mu_map *ret)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map sorted = {0};
-	struct sch_job_list list = {0};
+	uint32_t all_tasks = 0;
 	uint64_t id = 0;
 
-	*ret_tasks = 0;
 	for (struct sch_job *other; (other = sch__job_from(o->st, id + 1, &id));) {
 		if (other->state != JOB_PENDING || other->id == o->job->id || sch__het_same(other, o->job) ||
 		    !sch__first_part(o->st, other))
@@ -91,13 +89,22 @@ struct sch_job_list sch__rivals_ahead(const struct sch_obstacles *o, sch_rival_t
 		mu_put_be32(key, order ? order : UINT32_MAX);
 		mu_put_be64(key + 4, other->queue_key);
 		if (tasks)
-			mu_map_put(&sorted, key, sizeof key, other);
-		*ret_tasks += tasks;
+			mu_map_put(ret, key, sizeof key, other);
+		all_tasks += tasks;
 		*o->steps_left -= STEPS_PER_RIVAL;
 	}
+	return all_tasks;
+}
+
+struct sch_job_list sch__rivals_ahead(const struct sch_obstacles *o, sch_rival_test is_rival, const void *arg,
+				      uint32_t *ret_tasks)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map sorted = {0};
+	struct sch_job_list list = {0};
 	const uint8_t *key = NULL;
 	size_t len = 0;
 
+	*ret_tasks = sch__sort_rivals(o, is_rival, arg, &sorted);
 	for (const struct sch_job *other; (other = mu_map_seek(&sorted, key, len, key != NULL, &key, &len));)
 		sch__job_list_append(&list, other, o->arena);
 	return list;

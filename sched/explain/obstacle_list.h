@@ -20,7 +20,8 @@ struct sch_obstacles {
 	struct mu_bits taken;		    /* the nodes that the earlier components would get */
 	struct mu_arena *arena;
 	int64_t *steps_left;
-	Mu__WaitRow *wait; /* has the list */
+	int64_t *trial_steps; /* those that are left for trials (trial.h) */
+	Mu__WaitRow *wait;    /* has the list */
 };
 
 Mu__Obstacle *sch__obstacle_add(struct sch_obstacles *o, Mu__ObstacleKind kind, uint32_t reason, bool never);
@@ -35,6 +36,9 @@ typedef bool (*sch_rival_test)(const void *arg, const struct sch_job *other,
  * present order of the queue counts. RET_TASKS counts each of their tasks. */
 struct sch_job_list sch__rivals_ahead(const struct sch_obstacles *o, sch_rival_test is_rival, const void *arg,
 				      uint32_t *ret_tasks);
+/* Puts the same jobs into the empty map RET, in that order, and returns the number of their tasks. */
+uint32_t sch__sort_rivals(const struct sch_obstacles *o, sch_rival_test is_rival, const void *arg,
+			  struct mu_map *ret);
 /* Gives those to OBSTACLE, which is a limit or a quota. */
 void sch__obstacle_set_queued(const struct sch_obstacles *o, Mu__Obstacle *obstacle, sch_rival_test is_rival,
 			      const void *arg);

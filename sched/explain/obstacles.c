@@ -23,6 +23,8 @@
 #include "sched/state/queue.h"
 
 enum { DEPENDENCIES_MAX = 32, LIMITS_MAX = 32, ROOT_STEPS_MAX = 100000, STEPS_PER_RUNNING_JOB = 4 };
+/* Trials are simulations, and so get this many times the steps of the rest of the answer. */
+enum { TRIAL_STEPS_FACTOR = 3 };
 
 /* ---- limits ---- */
 
@@ -507,12 +509,14 @@ void sch__obstacles(const struct sch_state *st, const struct sch_job *j,
 		    Mu__WaitRow *ret)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+	int64_t trial_steps = *steps_left * TRIAL_STEPS_FACTOR;
 	struct sch_cycle cycle;
 	struct sch_obstacles o = {.st = st,
 				  .question = question,
 				  .arena = arena,
 				  .cycle = &cycle,
 				  .steps_left = steps_left,
+				  .trial_steps = &trial_steps,
 				  .wait = ret};
 	bool never = false;
 

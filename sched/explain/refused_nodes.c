@@ -3,13 +3,13 @@
 
 #include "proto/base/min_max.h"
 #include "sched/explain/holders.h"
-#include "sched/explain/order.h"
+#include "sched/explain/rivals.h"
+#include "sched/explain/trial.h"
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"
-#include "sched/state/precedence.h"
 #include "sched/state/topology.h"
 
 #define IDLE(name) MU__IDLE_CAUSE__IDLE_##name
@@ -25,7 +25,6 @@ struct survey {
 	int64_t now_usec;
 	struct mu_bits nodes;	 /* that it may use; each test drops those that it can do without */
 	struct mu_bits expected; /* empty if they are unknown, or in another partition */
-	int64_t held_until_usec; /* by running jobs */
 };
 
 static bool suffice(const struct survey *s, const struct mu_bits *nodes)
@@ -61,23 +60,60 @@ static void add_out_of_service(struct survey *s)
 	sch__describe_outage(s->st, &needed, s->o->arena, row);
 }
 
-/* True if it cannot start, whatever ends, until GPUs are resumed. */
-static bool add_drained_gpus(struct survey *s)
+/* Adds the drained GPUs of NODES. */
+static void add_gpu_outage(struct survey *s, const struct mu_bits *nodes)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits needed = {0};
-
-	if (!sch__needs_drained_gpus(s->st, &s->request->need, &s->nodes, &s->request->required)) {
-		if (mu_bits_intersects(&s->nodes, &s->st->gpu_drained))
-			find_needed(s, TRACE_GPU_DRAINED, &needed);
-		return false;
-	}
 	Mu__Obstacle *row = sch__obstacle_add(s->o, OBSTACLE(NODES_DOWN), REASON_ReqNodeNotAvail, false);
 
 	row->resource = (char *)"gpu";
-	mu_bits_copy(&needed, &s->nodes);
-	mu_bits_and(&needed, &s->st->gpu_drained);
-	sch__describe_outage(s->st, &needed, s->o->arena, row);
-	return true;
+	sch__describe_outage(s->st, nodes, s->o->arena, row);
+}
+
+/* Keeps those of the DRAINED nodes on which the job would start sooner if all of them had their drained GPUs back. */
+static void try_drained_gpus(const struct survey *s, struct mu_bits *drained)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits own = {0};
+	const struct sch_obstacles *o = s->o;
+
+	MU_CLEANUP(sch__trial_done)
+	struct sch_trial trial = sch__trial_without(s->st, sch__job_task(o->job, o->question->task),
+						    &(struct sch_trial_removal){.outage = drained},
+						    o->run->plan.start_usec - 1, o->trial_steps, o->arena);
+
+	if (trial.is_known && trial.run->order)
+		(void)sch__name_bits(s->st, trial.run->plan.nodes, o->arena, &own, &(struct mu_err){0});
+	mu_bits_and(drained, &own);
+}
+
+/* True if it cannot start, whatever ends, until GPUs are resumed. */
+static bool add_drained_gpus(struct survey *s)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits drained = {0}, needed MU_CLEANUP(mu_bits_free) = {0};
+
+	mu_bits_copy(&drained, &s->nodes);
+	mu_bits_and(&drained, &s->st->gpu_drained);
+	if (sch__needs_drained_gpus(s->st, &s->request->need, &s->nodes, &s->request->required)) {
+		add_gpu_outage(s, &drained);
+		return true;
+	}
+	if (!mu_bits_count(&drained))
+		return false;
+	mu_bits_and(&drained, &s->st->usable);
+	const struct sch_forecast_run *run = s->o->run;
+	bool can_be_sooner = run->order && !run->is_rough && run->plan.start_usec > s->now_usec;
+
+	/* The GPUs that it did not get may have served the jobs ahead, so the trial is repeated without them. */
+	while (can_be_sooner && mu_bits_count(&drained)) {
+		uint32_t count = mu_bits_count(&drained);
+
+		try_drained_gpus(s, &drained);
+		if (mu_bits_count(&drained) == count) {
+			add_gpu_outage(s, &drained);
+			break;
+		}
+	}
+	find_needed(s, TRACE_GPU_DRAINED, &needed);
+	return false;
 }
 
 /* ---- reservations ---- */
@@ -231,97 +267,6 @@ static void add_license(struct survey *s, const struct sch_lic_ask *ask)
 
 /* ---- pending jobs ---- */
 
-static Mu__QueueOrder *order_against(const struct survey *s, const struct sch_job *other)
-{
-	struct sch_job first = *sch__het_leader(s->st, other);
-	struct sch_contender own = {sch__het_leader(s->st, s->refusal->p.job), s->o->part};
-
-	if (!first.queued)
-		first.queue_key = sch__queue_key(s->st, &first);
-	Mu__QueueOrder *order = sch__describe_order(
-	    s->o->cycle, (struct sch_contender){&first, sch__plan_part(s->st, &first)}, own, s->o->arena);
-	struct sch_ledger *ledger = s->o->cycle->ledger;
-
-	order->first = other->id;
-	if (order->factor == MU__ORDER_FACTOR__ORDER_EARLIER_PLAN) /* It is behind now. */
-		order->factor =
-		    ledger && sch__forecast_run(s->o->question->forecast, other, NULL)->is_within_quota
-			? MU__ORDER_FACTOR__ORDER_LATER_QUOTA
-			: MU__ORDER_FACTOR__ORDER_FITS_SOONER;
-	return order;
-}
-
-/* A job that only fills a gap is no rival. */
-static bool competes_for_nodes(const void *arg, const struct sch_job *other,
-			       const struct sch_forecast_run *run)
-{
-	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	const struct survey *s = arg;
-
-	if (!s->o->run->order)
-		return (sch__is_about_nodes(other->reason) || other->plan_start_usec) &&
-		       mu_bits_intersects(&sch__plan_part(s->st, other)->nodes, &s->nodes);
-	(void)sch__name_bits(s->st, run->plan.nodes, s->o->cycle->arena, &nodes, &(struct mu_err){0});
-	/* One that starts at the same time matters only if nodes are kept for it until then. */
-	bool starts_beside = run->plan.start_usec == s->o->run->plan.start_usec &&
-			     (run->plan.start_usec == s->held_until_usec || !other->queued);
-
-	if (starts_beside || !mu_bits_intersects(&nodes, &s->nodes))
-		return false;
-	if (mu_bits_intersects(&nodes, &s->expected) && run->end_usec &&
-	    run->end_usec <= s->o->run->plan.start_usec)
-		/* A component's own nodes may be free long before those of another. */
-		return s->o->job->het_count ? run->end_usec == s->o->run->plan.start_usec
-					    : run->end_usec > s->held_until_usec;
-	return order_against(s, other)->factor != MU__ORDER_FACTOR__ORDER_FITS_SOONER;
-}
-
-/* Whether the job starts as soon as something other than its nodes allows. */
-static bool waits_for_other_cause(const struct survey *s)
-{
-	for (size_t i = 0; s->o->run->order && i < s->o->wait->n_obstacle; i++) {
-		const Mu__Obstacle *o = s->o->wait->obstacle[i];
-
-		if (!sch__is_about_nodes(o->reason) &&
-		    (o->lifted_usec ? o->lifted_usec : o->until_usec) == s->o->run->plan.start_usec)
-			return true;
-	}
-	return false;
-}
-
-static void add_jobs_ahead(struct survey *s)
-{
-	struct sch_job_list list = sch__rivals_ahead(s->o, competes_for_nodes, s, &(uint32_t){0});
-
-	if (!list.count || waits_for_other_cause(s))
-		return;
-	Mu__Obstacle *row = sch__obstacle_add(s->o, OBSTACLE(PRIORITY), REASON_Priority, false);
-
-	sch__obstacle_set_jobs(row, list);
-	SCH_SET(row, may_have_more, s->o->question->jobs_left_out > 0);
-	for (size_t i = list.named; i-- > 0;) {
-		const struct sch_job *other = sch__job(s->st, list.job[i]->job);
-
-		row->order = order_against(s, other);
-		if (row->order->factor == MU__ORDER_FACTOR__ORDER_FITS_SOONER && other->plan_start_usec &&
-		    other->plan_start_usec < s->o->job->plan_start_usec)
-			row->order->factor = MU__ORDER_FACTOR__ORDER_EARLIER_PLAN;
-		list.job[i]->has_factor = true;
-		list.job[i]->factor = row->order->factor;
-		SCH_SET(list.job[i], higher_tier, row->order->factor == MU__ORDER_FACTOR__ORDER_TIER);
-	}
-}
-
-/* Without backfill, a job ahead in the queue is in the way even if the forecast starts it later. */
-static void add_blocking_jobs(struct survey s)
-{
-	struct sch_obstacles now = *s.o;
-
-	now.run = sch__forecast_run(NULL, now.job, NULL);
-	s.o = &now;
-	add_jobs_ahead(&s);
-}
-
 /* Names the first job for which nodes are kept by that CAUSE. */
 static void add_kept_nodes(struct survey *s, enum mu_trace_cause cause)
 {
@@ -380,20 +325,16 @@ static void add_other_jobs(struct survey *s)
 	bool fits = sch__fits_beside_running(s->refusal, &anywhere, &s->nodes);
 	Mu__Obstacle *holders = waits_for_nodes || !fits ? sch__add_holders(o, s->refusal, nodes) : NULL;
 
-	if (holders) {
+	if (holders)
 		describe_usable_nodes(s, holders);
-		s->held_until_usec = holders->until_usec;
-	}
 	uint32_t count = sch__fits_beside_running(s->refusal, &anywhere, &s->nodes);
 
 	for (uint32_t i = 0; i < count; i++)
 		mu_bits_set(&o->taken, s->refusal->cycle.pick[i].node->rank);
 	if (!count && s->resv && s->resv->part_count && !o->run->order)
 		add_small_reservation(s);
-	else if (waits_for_nodes || o->run->last_reason == REASON_Licenses ||
-		 (holders && s->refusal->outcome != SCH_DEFERS) ||
-		 (is_refused && sch__is_about_nodes(o->job->reason)))
-		add_jobs_ahead(s);
+	else if (s->refusal->outcome != SCH_DEFERS)
+		sch__add_rivals(o, &s->nodes);
 	if (count && s->request->need.switches &&
 	    !sch__fits_beside_running(s->refusal, &s->request->need, &s->nodes)) {
 		Mu__Obstacle *row = sch__obstacle_add(o, OBSTACLE(SWITCHES), REASON_Resources, false);
@@ -401,8 +342,6 @@ static void add_other_jobs(struct survey *s)
 		SCH_SET(row, requested, s->request->need.switches);
 		SCH_SET(row, until_usec, sch__switch_moment(s->st, o->job));
 	}
-	if (o->wait->n_obstacle == before && o->job->reason == REASON_Priority && !s->st->config.backfill)
-		add_blocking_jobs(*s);
 	if (!is_refused || !sch__waits(s->st, o->job))
 		return;
 	add_kept_nodes(s, TRACE_AWAITED);

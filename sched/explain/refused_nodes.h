@@ -1,7 +1,8 @@
 /* sched/explain/refused_nodes.h: turns the scheduler's refusals of nodes (sched/backfill/refusal.h) into obstacles and idle nodes.
  *
  * Nodes that are out of service or reserved are an obstacle if the job cannot do without them, or is expected to start on
- * them. The running jobs that are named are those on its expected nodes, and the pending ones start first in the simulation. */
+ * them. The running jobs that are named are those on its expected nodes, and rivals.h finds the pending ones. Drained GPUs
+ * are an obstacle if a trial (trial.h) with them starts the job sooner. */
 #ifndef SCHED_EXPLAIN_REFUSED_NODES_H
 #define SCHED_EXPLAIN_REFUSED_NODES_H
 

@@ -159,6 +159,21 @@ def test_story_of_creations(t):
 
 
 @test(sizes="ci full", prolog=False)
+def test_story_of_a_quota(t):
+    """A later change of what the account lends has nothing to do with a wait for its own quota."""
+    c = t.cluster(controllers=1, nodes=2, gpus=2, settings={"KillWait": "1"})
+    for line in ("add account owner QuotaTRES=gres/gpu=2", "add user root account=owner", "modify account owner set LendTRES=gres/gpu=1"):
+        act(c, "sacctmgr -i " + line, "root")
+    options = ("-Aowner", "--borrow=no", "--gres=gpu:2")
+    wait_running(c, c.sbatch(*options, "--wrap", "sleep 900"))
+    job = submit(c, *options, user="root")
+    let_wait(c, job)
+    origins = " ".join(origin["text"] for origin in answer(c, job)["story"]["origins"])
+    check("QuotaTRES" in origins and "LendTRES" not in origins, "the changes behind the wait: %s", origins)
+    check_division(c, job)
+
+
+@test(sizes="ci full", prolog=False)
 def test_story_is_private(t):
     c, holder = busy_cluster(t, PrivateData="jobs,nodes,reservations,accounts")
     job = submit(c)

@@ -419,14 +419,14 @@ int sch_forecast_submission(struct sch_state *st, const Mu__Event *event, bool l
 	return MU_ENOENT;
 }
 
-int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, int64_t *steps_left, struct mu_arena *arena,
-		     Mu__WhyRow *ret)
+int sch_explain_help(const struct sch_state *st, const struct sch_wait_question *question, int64_t by_usec, int64_t *steps_left,
+		     struct mu_arena *arena, Mu__WhyRow *ret)
 {
 	return MU_ENOENT;
 }
 
-void sch_explain_sooner(const struct sch_state *st, uint32_t id, int64_t start_usec, int64_t *steps_left, struct mu_arena *arena,
-			Mu__WhyRow *ret)
+void sch_explain_sooner(const struct sch_state *st, const struct sch_wait_question *question, int64_t start_usec, int64_t *steps_left,
+			struct mu_arena *arena, Mu__WhyRow *ret)
 {
 }
 

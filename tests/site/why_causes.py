@@ -257,7 +257,7 @@ def random_request(rng, nodes, jobs):
 
 
 def check_queue(program, seed, totals):
-    """A short history with quotas, limits, reservations and faults, whose last job is first tried with --test-only."""
+    """A short history with quotas, limits, services, reservations and faults, whose last job is first tried with --test-only."""
     rng = random.Random(seed)
     nodes = rng.randint(3, 8)
     lines = ["nodes %d cpus=8 gpu=4" % nodes, "partition main nodes=ALL default", "partition urgent nodes=ALL PriorityTier=5",
@@ -272,6 +272,9 @@ def check_queue(program, seed, totals):
     for jobs in range(rng.randint(8, 22)):
         node = rng.randint(1, nodes)
         changes = ["node n%d drain reason=fan" % node, "node n%d down reason=power" % node,
+                   "node n%d drain gpus=%d reason=ecc" % (node, rng.randrange(4)),
+                   "submit user=user%d -Js%d --replicas=%d --gres=gpu:%d --server=20 -t240" % (
+                       rng.randint(1, 4), jobs, rng.randint(1, 3), rng.randint(1, 2)),
                    "resv r%d create start=%d duration=90 nodes=n%d users=root flags=IGNORE_JOBS" % (jobs, rng.randint(1400, 9000), node)]
         lines += ["try " + change for change in changes if rng.random() < .03]
         lines += ["try submit " + random_request(rng, nodes, jobs), "elapse %d" % rng.randint(1, 60)]

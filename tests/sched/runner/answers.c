@@ -282,6 +282,49 @@ static bool remove_causes(struct story *s, const void *arg)
 	return true;
 }
 
+struct claim {
+	const struct answer *answer;
+	const Mu__Obstacle *obstacle;
+};
+
+/* Whether the job starts before its expected start once the obstacle is removed. */
+static bool starts_in_time(struct story *s, const void *arg)
+{
+	const struct claim *claim = arg;
+	const Mu__Obstacle *o = claim->obstacle;
+	uint32_t id = claim->answer->why.wait->job;
+	size_t first = s->h.count;
+
+	if (!o->n_job)
+		(void)remove_obstacle(s, id, o);
+	for (size_t i = 0; i < o->n_job; i++)
+		act(s, "hold", mu_arena_printf(&s->arena, "%u", o->job[i]->job), "user=root");
+	return elapse_until(s, claim->answer->start_usec - SECOND) && real_start(s, first, id);
+}
+
+/* The job starts sooner without the jobs that are named as ahead of it, and with the drained GPUs that are named. */
+static bool check_claims(struct story *s, const struct answer *answer)
+{
+	const Mu__WaitRow *wait = answer->why.wait;
+
+	if (wait->search_cut)
+		puts("count causes-not-tried 1");
+	for (size_t i = 0; i < wait->n_obstacle && !wait->search_cut; i++) {
+		const Mu__Obstacle *o = wait->obstacle[i];
+		bool is_queue = o->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY && !o->for_limit &&
+				!o->for_quota && o->n_job == o->job_count;
+
+		if (!is_queue && !(o->kind == MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN && o->resource))
+			continue;
+		if (!branch(s, starts_in_time, &(struct claim){answer, o}))
+			return report(s, answer,
+				      is_queue ? "without the jobs ahead, it starts no sooner"
+					       : "with the drained GPUs, it starts no sooner");
+		printf("count causes-confirmed-%s 1\n", is_queue ? "jobs" : "gpus");
+	}
+	return true;
+}
+
 /* The cause to which a past wait would charge this moment. */
 static bool check_charge(struct story *s, const struct answer *answer)
 {
@@ -306,8 +349,9 @@ static bool check_order(struct story *s, const struct answer *answer, size_t fir
 
 	for (size_t i = 0; i < wait->n_obstacle && answer->start_usec; i++) {
 		const Mu__Obstacle *o = wait->obstacle[i];
-		bool is_queue =
-		    o->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY && !o->for_limit && !o->for_quota;
+		/* Without backfill, a job that starts later can block the queue. */
+		bool is_queue = o->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY && !o->for_limit &&
+				!o->for_quota && s->h.st->config.backfill;
 
 		for (size_t k = 0; k < (is_queue ? o->n_job : o->n_queued) && !o->item; k++) {
 			const Mu__WaitJob *other = is_queue ? o->job[k] : o->queued[k];
@@ -380,9 +424,11 @@ static bool ask(struct story *s, const struct sch_forecast *forecast, uint32_t i
 
 	ret->array = splits ? job->array_job : 0;
 	ret->task = splits ? first_task(job) : 0;
-	(void)sch_explain_help(s->h.st, id, by_usec, WHY_STEPS, &s->arena, &ret->why);
+	(void)sch_explain_help(s->h.st, &(struct sch_wait_question){.job = id}, by_usec, WHY_STEPS, &s->arena,
+			       &ret->why);
 	if (id % 4 == 0 && ret->start_usec)
-		sch_explain_sooner(s->h.st, id, ret->start_usec, WHY_STEPS, &s->arena, &ret->why);
+		sch_explain_sooner(s->h.st, &(struct sch_wait_question){.job = id}, ret->start_usec,
+				   WHY_STEPS, &s->arena, &ret->why);
 	Mu__JobRow listed = MU__JOB_ROW__INIT;
 
 	if (!sch_forecast_fill_plan(forecast, id, false, &s->arena, &listed) ||
@@ -403,7 +449,7 @@ static bool check_present(struct story *s, const struct answer *answer)
 	bool ok = (!statement || report(s, answer, statement)) && check_charge(s, answer);
 
 	if (answer->why.wait->simulated && answer->start_usec > s->h.now_usec && !answer->array &&
-	    !branch(s, remove_causes, answer))
+	    !(branch(s, remove_causes, answer) && check_claims(s, answer)))
 		ok = false;
 
 	for (size_t i = 0; i < answer->why.n_help; i++)

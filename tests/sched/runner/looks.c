@@ -363,7 +363,11 @@ static bool expect_help(struct story *s, char **word)
 {
 	Mu__WhyRow why = MU__WHY_ROW__INIT;
 	int64_t by = s->start_usec + strtoll(word[1], NULL, 10) * 1000000;
-	if (sch_explain_help(s->h.st, (uint32_t)strtoul(word[0], NULL, 10), by, WHY_STEPS, &s->arena, &why))
+	char *end = NULL;
+	struct sch_wait_question question = {.job = (uint32_t)strtoul(word[0], &end, 10)};
+	uint32_t task = *end == '_' ? (uint32_t)strtoul(end + 1, NULL, 10) : 0;
+	question.task = *end == '_' ? &task : NULL;
+	if (sch_explain_help(s->h.st, &question, by, WHY_STEPS, &s->arena, &why))
 		return wrong(s, "job %s does not wait", word[0]);
 	char **w = word + 2;
 	for (size_t i = 0; i < why.n_help; i++) {
@@ -584,7 +588,7 @@ static bool show_answer(struct story *s, uint32_t id)
 	Mu__WhyRow why = MU__WHY_ROW__INIT;
 
 	why.wait = answer_explain(s, id);
-	if (!why.wait || sch_explain_help(s->h.st, id, 0, WHY_STEPS, &s->arena, &why))
+	if (!why.wait || sch_explain_help(s->h.st, &(struct sch_wait_question){.job = id}, 0, WHY_STEPS, &s->arena, &why))
 		return wrong(s, "job %u does not wait", id);
 	fputs(answer_text(s, why.wait), stdout);
 	for (size_t i = 0; i < why.n_help; i++)

@@ -59,6 +59,19 @@ export function obstaclesCard(why) {
     h("p", { class: "muted" }, `To try changes on the scheduler, run: muster why ${job.job_id} --what-would-help`));
 }
 
+/**
+ * Whole percentages that add up to 100: each is the step between two rounded running totals.
+ * @param {{usec: number}[]} parts @param {number} total
+ */
+function wholePercentages(parts, total) {
+  let sum = 0;
+  const marks = parts.map(({ usec }) => {
+    sum += usec;
+    return Math.round(100 * sum / total);
+  });
+  return new Map(parts.map((part, i) => [part, marks[i] - (marks[i - 1] || 0)]));
+}
+
 /** @param {WhyReply} why */
 export function waitCard({ job, story, meta, waited_usec: total }) {
   if (!total || !story || !story.timeline.length) return card("Wait by cause", emptyState("It did not wait"));
@@ -66,6 +79,7 @@ export function waitCard({ job, story, meta, waited_usec: total }) {
   const last = timeline[timeline.length - 1];
   const causes = shares.map(({ cause }) => cause);
   const colorOf = (/** @type {WaitPart} */ { cause }) => `wait-${Math.min(causes.indexOf(cause) + 1 || WAIT_COLORS, WAIT_COLORS)}`;
+  const percentages = wholePercentages(shares, total);
   return card(`Wait by cause: ${duration(total)} in total`,
     h("div", { class: "wait" },
       stackedBar(timeline.map((part) => ({
@@ -77,7 +91,7 @@ export function waitCard({ job, story, meta, waited_usec: total }) {
     h("div", { id: "causes" }, table([
       { label: "Cause", cell: (share) => [swatch(colorOf(share)), " ", share.label] },
       { label: "Time", cell: (share) => duration(share.usec), kind: "number" },
-      { label: "Share", cell: (share) => percent(share.usec, total), kind: "number" },
+      { label: "Share", cell: (share) => percent(percentages.get(share) || 0, 100), kind: "number" },
       {
         label: "Mainly",
         cell: ({ text, origin }) => [
