@@ -78,7 +78,8 @@ def c_list(omissions: Omissions, lists: dict[str, str]) -> str:
     """The name of the C array for OMISSIONS. LISTS maps the initializer of each array to its name."""
     if not omissions:
         return "NULL"
-    rows = "".join(f'{{"{name}", {mask:#x}, {c_list(within, lists)}}}, ' for name, (mask, within) in sorted(omissions.items()))
+    rows = "".join(f'{{"{name}", {len(name)}, {mask:#x}, {c_list(within, lists)}}}, '
+                   for name, (mask, within) in sorted(omissions.items()))
     return lists.setdefault(rows, f"list{len(lists)}")
 
 
@@ -90,7 +91,7 @@ def omissions_in_c(shapes: dict[str, Any], models: Models) -> Iterator[str]:
         yield f"static const struct mu_json_omission {name}[] = {{{rows}{{0}}}};"
     yield "const struct mu_json_omission cli_model_schemas[] = {"
     for name, root in roots.items():
-        yield f'\t{{"{name}", 0, {root}}},'
+        yield f'\t{{"{name}", {len(name)}, 0, {root}}},'
     yield "\t{0}};"
 
 

@@ -9,7 +9,7 @@
 #include "proto/base/buf.h"
 #include "proto/value/json_omission.h"
 
-enum { MU_JSON_OMISSION_DEPTH = 12 };
+enum { MU_JSON_OMISSION_DEPTH = 12, MU_JSON_DRAIN_BYTES = 128 << 10 };
 
 struct mu_json {
 	struct mu_buf *out;
@@ -23,6 +23,9 @@ struct mu_json {
 	uint32_t variant;
 	const struct mu_json_omission *omissions[MU_JSON_OMISSION_DEPTH];
 	unsigned omitted_depth; /* of the objects and arrays that are open, but left out */
+	/* If set, it is called after an object once OUT has MU_JSON_DRAIN_BYTES, and may empty OUT. */
+	void (*drain)(void *arg);
+	void *drain_arg;
 };
 
 /* Opens a compact top-level object at the end of OUT. */

@@ -10,6 +10,7 @@
 /* A list of these describes one object, or each object of an array. It ends with a zeroed row. */
 struct mu_json_omission {
 	const char *name;
+	uint32_t name_len;
 	uint32_t variants;		       /* a bit for each variant that lacks the member */
 	const struct mu_json_omission *within; /* the list for the member's value, or NULL */
 };
@@ -19,7 +20,7 @@ static inline const struct mu_json_omission *mu_json_omission_find(const struct 
 								   const char *name, size_t len)
 {
 	for (; list && list->name; list++)
-		if (list->name[0] == name[0] && strncmp(list->name, name, len) == 0 && !list->name[len])
+		if (list->name_len == len && list->name[0] == name[0] && memcmp(list->name, name, len) == 0)
 			return list;
 	return NULL;
 }
