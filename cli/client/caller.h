@@ -26,6 +26,8 @@ struct cli_caller {
 	void (*rotate)(void *arg);
 	/* Gets the outcome of each request: REPLY, or if that is NULL the error CODE. */
 	void (*observe)(void *arg, const Mu__Request *request, const Mu__Reply *reply, int code);
+	/* If set, it is called whenever cli_result.json has grown by a part of a long answer, and may empty that. */
+	void (*offer_part)(void *arg);
 	void *arg;
 };
 

@@ -158,18 +158,16 @@ static void derive_shares(Mu__AllocNode *alloc, const Mu__NodeRow *node, struct 
 }
 
 /* max_switch_wait is both the default and the limit of the time in --switches. */
-static void derive_switch_waits(struct cli *c, Mu__JobRow **jobs, size_t count)
+static void derive_switch_waits(struct cli *c, struct cli_job_sources *s, Mu__JobRow **jobs, size_t count)
 {
-	const Mu__ConfigRow *active = NULL;
-
 	for (size_t i = 0; i < count; i++) {
 		Mu__JobSpec *spec = jobs[i]->spec;
 
 		if (!spec || !spec->switches)
 			continue;
-		if (!active && muster_held_config(c, &active, &(struct mu_err){0}))
+		if (!s->config && muster_held_config(c, &s->config, &(struct mu_err){0}))
 			return;
-		int64_t limit_sec = mu_conf_SchedulerParameters_max_switch_wait(active->config);
+		int64_t limit_sec = mu_conf_SchedulerParameters_max_switch_wait(s->config->config);
 
 		if (!spec->switches_wait_sec || spec->switches_wait_sec > limit_sec)
 			spec->switches_wait_sec = (uint32_t)limit_sec;
@@ -284,37 +282,56 @@ void cli_job_derive_next_run(Mu__JobRow *job, struct mu_arena *arena)
 		job->depend_state = next->depend_state;
 }
 
-void cli_jobs_derive(struct cli *c, Mu__JobRow **jobs, size_t count, bool layout)
+void cli_job_sources_done(struct cli_job_sources *s)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map nodes = {0}, smallest = {0};
+	mu_map_clear(&s->nodes);
+	mu_map_clear(&s->smallest);
+}
+
+void cli_jobs_derive_from(struct cli *c, struct cli_job_sources *s, Mu__JobRow **jobs, size_t count,
+			  bool layout, struct mu_arena *arena)
+{
 	bool memory = false, allocations = false, gpus = false;
 
 	for (size_t i = 0; i < count; i++) {
-		cli_job_derive_next_run(jobs[i], &c->arena);
+		cli_job_derive_next_run(jobs[i], arena);
 		memory = memory || wants_whole_memory(jobs[i]);
 		allocations = allocations || (layout && jobs[i]->n_alloc);
 		gpus = gpus || holds_gpus(jobs[i]) || waits_for_gpus(jobs[i]);
 	}
-	struct cli_gpu_defaults defaults = gpus ? cli_gpu_defaults(c) : (struct cli_gpu_defaults){0};
-
-	if (memory || allocations)
-		load_nodes(c, &nodes);
-	if (memory)
-		find_smallest(c, &nodes, &smallest);
+	if (gpus && !s->has_gpu_defaults) {
+		s->gpu_defaults = cli_gpu_defaults(c);
+		s->has_gpu_defaults = true;
+	}
+	if ((memory || allocations) && !s->has_nodes) {
+		load_nodes(c, &s->nodes);
+		s->has_nodes = true;
+	}
+	if (memory && !s->has_smallest) {
+		find_smallest(c, &s->nodes, &s->smallest);
+		s->has_smallest = true;
+	}
 	for (size_t i = 0; i < count; i++) {
-		cli_job_derive_memory(jobs[i], &smallest);
+		cli_job_derive_memory(jobs[i], &s->smallest);
 		if (cli_shows_node_memory(c))
 			cli_job_derive_node_memory(jobs[i]);
-		cli_job_derive_gpu_defaults(jobs[i], &defaults);
+		cli_job_derive_gpu_defaults(jobs[i], &s->gpu_defaults);
 		show_default_gpu_memory(jobs[i]);
 		for (size_t k = 0; allocations && k < jobs[i]->n_alloc; k++) {
-			const Mu__NodeRow *node = mu_map_get_str(&nodes, jobs[i]->alloc[k]->node);
+			const Mu__NodeRow *node = mu_map_get_str(&s->nodes, jobs[i]->alloc[k]->node);
 
 			derive_layout(jobs[i]->alloc[k], node);
-			derive_shares(jobs[i]->alloc[k], node, &c->arena);
+			derive_shares(jobs[i]->alloc[k], node, arena);
 		}
 	}
-	derive_switch_waits(c, jobs, count);
+	derive_switch_waits(c, s, jobs, count);
+}
+
+void cli_jobs_derive(struct cli *c, Mu__JobRow **jobs, size_t count, bool layout)
+{
+	MU_CLEANUP(cli_job_sources_done) struct cli_job_sources sources = {0};
+
+	cli_jobs_derive_from(c, &sources, jobs, count, layout, &c->arena);
 }
 
 /* ---- nodes ---- */

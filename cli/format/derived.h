@@ -34,6 +34,18 @@ struct cli_gpu_defaults {
 struct cli_gpu_defaults cli_gpu_defaults(struct cli *c);
 void cli_job_derive_gpu_defaults(Mu__JobRow *job, const struct cli_gpu_defaults *defaults);
 
+/* cli_jobs_derive for a listing that comes in batches. The sources keep the other rows, so that each kind is asked for
+ * once; zero-initialize them. What the jobs get is allocated in ARENA. */
+struct cli_job_sources {
+	struct mu_map nodes, smallest;
+	struct cli_gpu_defaults gpu_defaults;
+	const Mu__ConfigRow *config;
+	bool has_nodes, has_smallest, has_gpu_defaults;
+};
+void cli_jobs_derive_from(struct cli *c, struct cli_job_sources *s, Mu__JobRow **jobs, size_t count,
+			  bool layout, struct mu_arena *arena);
+void cli_job_sources_done(struct cli_job_sources *s);
+
 /* A completing job shows only the nodes that it has not yet returned. */
 void cli_job_omit_released_nodes(Mu__JobRow *job, struct mu_arena *arena);
 

@@ -58,6 +58,50 @@ static void put_meta(struct mu_json *j, struct cli *c)
 	}
 }
 
+/* Which moment the rows are of, as --at takes it, into the meta part. */
+static void put_as_of(struct cli_model *m)
+{
+	struct mu_buf rest MU_CLEANUP(mu_buf_free) = {0};
+	struct mu_json j = m->meta;
+
+	if (!m->cli->pos)
+		return;
+	mu_buf_add(&rest, m->out.data + m->meta_end, m->out.len - m->meta_end);
+	m->out.len = m->meta_end;
+	json_object(&j, "as_of");
+	json_number(&j, "position", (int64_t)m->cli->pos);
+	json_number(&j, "now_usec", m->cli->now_usec);
+	json_object_end(&j);
+	mu_buf_add(&m->out, rest.data, rest.len);
+}
+
+/* Moves what has been written to c->out or c->result. */
+static void deliver(struct cli_model *m)
+{
+	struct cli_result *result = m->cli->result;
+
+	if (!m->has_delivered) {
+		put_as_of(m);
+		if (result)
+			mu_buf_reset(&result->json);
+	}
+	m->has_delivered = true;
+	if (result)
+		mu_buf_add(&result->json, m->out.data, m->out.len);
+	else
+		fwrite(m->out.data, 1, m->out.len, m->cli->out);
+	mu_buf_reset(&m->out);
+}
+
+static void drain(void *model)
+{
+	const struct cli_caller *caller = cli_caller();
+
+	deliver(model);
+	if (caller && caller->offer_part)
+		caller->offer_part(caller->arg);
+}
+
 void cli_model_begin_as(struct cli *c, struct cli_model *m, const char *schema)
 {
 	struct mu_json *j = &m->json;
@@ -80,6 +124,8 @@ void cli_model_begin_as(struct cli *c, struct cli_model *m, const char *schema)
 	m->meta_end = m->out.len;
 	m->meta = *j;
 	json_object_end(j);
+	j->drain = drain;
+	j->drain_arg = m;
 }
 
 void cli_model_begin(struct cli *c, struct cli_model *m)
@@ -87,39 +133,17 @@ void cli_model_begin(struct cli *c, struct cli_model *m)
 	cli_model_begin_as(c, m, NULL);
 }
 
-/* Which moment the rows are of, as --at takes it, into the meta part. */
-static void put_as_of(struct cli_model *m)
-{
-	struct mu_buf rest MU_CLEANUP(mu_buf_free) = {0};
-	struct mu_json j = m->meta;
-
-	if (!m->cli->pos)
-		return;
-	mu_buf_add(&rest, m->out.data + m->meta_end, m->out.len - m->meta_end);
-	m->out.len = m->meta_end;
-	json_object(&j, "as_of");
-	json_number(&j, "position", (int64_t)m->cli->pos);
-	json_number(&j, "now_usec", m->cli->now_usec);
-	json_object_end(&j);
-	mu_buf_add(&m->out, rest.data, rest.len);
-}
-
 int cli_model_end(struct cli_model *m)
 {
-	put_as_of(m);
-	if (m->cli->result) {
-		mu_buf_free(&m->cli->result->json);
-		m->cli->result->json = m->out;
-		m->out = (struct mu_buf){0};
-		return 0;
+	if (!m->cli->result) {
+		json_array(&m->json, "errors");
+		json_array_end(&m->json);
+		json_array(&m->json, "warnings");
+		json_array_end(&m->json);
+		json_object_end(&m->json);
+		mu_buf_str(&m->out, "\n");
 	}
-	json_array(&m->json, "errors");
-	json_array_end(&m->json);
-	json_array(&m->json, "warnings");
-	json_array_end(&m->json);
-	json_object_end(&m->json);
-	mu_buf_str(&m->out, "\n");
-	fwrite(m->out.data, 1, m->out.len, m->cli->out);
+	deliver(m);
 	mu_buf_free(&m->out);
 	return 0;
 }

@@ -6,13 +6,14 @@
 #include "proto/value/json.h"
 
 /* The outermost object with its meta part; ends with errors and warnings. Writes to c->out or c->result and returns the
- * exit code. */
+ * exit code. A long answer goes there in parts while it is written, so the structure must not move. */
 struct cli_model {
 	struct mu_buf out;
 	struct mu_json json;
 	const struct cli *cli;
 	size_t meta_end; /* where the moment goes that the rows are of: known when they are there */
 	struct mu_json meta; /* the writer at that place */
+	bool has_delivered;  /* the first part, which has the meta part */
 };
 /* Reads --json=MODEL and --yaml=MODEL into C. 0, MU_EINVAL, or 1 for "list": what there is has been printed.
  */
@@ -42,6 +43,13 @@ void cli_model_records_end(struct cli_model *m);
 void cli_model_last_update(struct cli_model *m);
 /* Prints the whole answer for JOBS, whose derived fields it fills in (cli/format/derived.h). Returns 0. */
 int cli_model_jobs(struct cli *c, Mu__JobRow **jobs, size_t count);
+/* The same in batches, or with ONLY_STATES the answer of cli_model_job_states. A batch's rows, and the ARENA that gets
+ * their derived fields, are needed only during the call. Freeing a listing that has not ended leaves its answer cut off. */
+struct cli_job_listing;
+struct cli_job_listing *cli_job_listing_new(struct cli *c, bool only_states);
+void cli_job_listing_add(struct cli_job_listing *l, Mu__JobRow **jobs, size_t count, struct mu_arena *arena);
+void cli_job_listing_end(struct cli_job_listing *l);
+void cli_job_listing_free(struct cli_job_listing *l);
 void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job);
 /* The whole answers of squeue --only-job-state and --steps. They return 0. */
 int cli_model_job_states(struct cli *c, Mu__JobRow **jobs, size_t count);

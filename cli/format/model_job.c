@@ -1,5 +1,6 @@
 /* cli/format/model_job.c: a job of the queue as JSON or YAML, from the rows of proto/value/job_fields.def. */
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/args/filter.h"
@@ -16,10 +17,11 @@
 #include "cli/format/model_parts.h"
 #include "cli/format/model_schema.h"
 #include "cli/format/sluid.h"
+#include "proto/base/alloc.h"
 #include "proto/base/bits.h"
 #include "proto/value/spec_hints.h"
 
-enum { NAMED_JOBS_MAX = 1000 }; /* For more jobs, a query asks for all. */
+enum { NAMED_JOBS_MAX = 1000, NAMED_QUERIES_MAX = 2 }; /* Beyond these, a query asks for all jobs. */
 
 /* One member that is being written. */
 struct member {
@@ -395,26 +397,41 @@ static bool waits_in_several_partitions(const Mu__JobRow *job)
 	return job->state == JOB_PENDING && job->priority && cli_job_spec(job)->n_partition > 1;
 }
 
-/* RET maps "JOB PARTITION" to a PriorityRow. PrivateData may hide those. */
-static void load_priorities(struct cli *c, Mu__JobRow *const *jobs, size_t count, struct mu_map *ret)
+struct cli_job_listing {
+	struct cli *cli;
+	struct cli_model model; /* begun with the first batch */
+	bool only_states;
+	struct cli_job_sources sources;
+	struct mu_map priorities; /* "JOB PARTITION" -> PriorityRow. PrivateData may hide those. */
+	unsigned named_queries;
+	bool has_all_priorities;
+};
+
+/* Each query loads the nodes, so after a few that name their jobs, one for all is cheaper. */
+static void load_priorities(struct cli_job_listing *l, Mu__JobRow *const *jobs, size_t count)
 {
 	Mu__Query query = cli_query_for(MU__WHAT__WHAT_PRIORITY);
+	struct cli *c = l->cli;
 	void **rows = NULL;
 	size_t found = 0;
 
+	if (l->has_all_priorities)
+		return;
 	for (size_t i = 0; i < count && query.n_job <= NAMED_JOBS_MAX; i++)
 		if (waits_in_several_partitions(jobs[i]))
 			cli_filter_job(c, &query, jobs[i]->id);
 	if (!query.n_job)
 		return;
-	if (query.n_job > NAMED_JOBS_MAX)
+	l->has_all_priorities = query.n_job > NAMED_JOBS_MAX || ++l->named_queries > NAMED_QUERIES_MAX;
+	if (l->has_all_priorities)
 		query.n_job = 0;
 	if (cli_query_all(c, &query, &mu__priority_row__descriptor, &rows, &found, &(struct mu_err){0}))
 		return;
 	for (size_t i = 0; i < found; i++) {
 		Mu__PriorityRow *row = rows[i];
 
-		mu_map_put_str(ret, mu_arena_printf(&c->arena, "%u %s", row->job, row->partition), row);
+		mu_map_put_str(&l->priorities, mu_arena_printf(&c->arena, "%u %s", row->job, row->partition),
+			       row);
 	}
 }
 
@@ -467,15 +484,6 @@ void cli_model_record_fields(struct mu_json *j, const struct cli *c, const Mu__J
 #include "proto/value/job_outputs.def"
 }
 
-static int end_jobs(struct cli_model *m)
-{
-	cli_model_records_end(m);
-	/* Backfill follows every change, so it is as recent as the rows. */
-	when(&m->json, "last_backfill", m->cli->now_usec);
-	cli_model_last_update(m);
-	return cli_model_end(m);
-}
-
 static void put_job_state(void *arg, const Mu__JobRow *job)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf id = {0};
@@ -491,29 +499,75 @@ static void put_job_state(void *arg, const Mu__JobRow *job)
 	json_object_end(&m->json);
 }
 
+struct cli_job_listing *cli_job_listing_new(struct cli *c, bool only_states)
+{
+	struct cli_job_listing *l = mu_calloc(1, sizeof *l);
+
+	l->cli = c;
+	l->only_states = only_states;
+	return l;
+}
+
+static void begin_listing(struct cli_job_listing *l)
+{
+	if (l->model.cli)
+		return;
+	cli_model_begin_as(l->cli, &l->model, l->only_states ? NULL : "jobs_reply");
+	json_array(&l->model.json, "jobs");
+}
+
+void cli_job_listing_add(struct cli_job_listing *l, Mu__JobRow **jobs, size_t count, struct mu_arena *arena)
+{
+	if (count && !l->only_states) {
+		load_priorities(l, jobs, count);
+		cli_jobs_derive_from(l->cli, &l->sources, jobs, count, true, arena);
+		(void)cli_model_tracked_tres(l->cli);
+	}
+	begin_listing(l);
+	for (size_t i = 0; i < count; i++) {
+		if (l->only_states)
+			cli_job_each(jobs[i], put_job_state, &l->model);
+		else
+			put_job(&l->model.json, l->cli, jobs[i], &l->priorities);
+	}
+}
+
+void cli_job_listing_end(struct cli_job_listing *l)
+{
+	begin_listing(l);
+	cli_model_records_end(&l->model);
+	/* Backfill follows every change, so it is as recent as the rows. */
+	when(&l->model.json, "last_backfill", l->cli->now_usec);
+	cli_model_last_update(&l->model);
+	(void)cli_model_end(&l->model);
+}
+
+void cli_job_listing_free(struct cli_job_listing *l)
+{
+	if (!l)
+		return;
+	mu_buf_free(&l->model.out);
+	cli_job_sources_done(&l->sources);
+	mu_map_clear(&l->priorities);
+	free(l);
+}
+
+static int list_all(struct cli *c, bool only_states, Mu__JobRow **jobs, size_t count)
+{
+	struct cli_job_listing *l = cli_job_listing_new(c, only_states);
+
+	cli_job_listing_add(l, jobs, count, &c->arena);
+	cli_job_listing_end(l);
+	cli_job_listing_free(l);
+	return 0;
+}
+
 int cli_model_job_states(struct cli *c, Mu__JobRow **jobs, size_t count)
 {
-	struct cli_model m = {0};
-
-	cli_model_begin(c, &m);
-	json_array(&m.json, "jobs");
-	for (size_t i = 0; i < count; i++)
-		cli_job_each(jobs[i], put_job_state, &m);
-	return end_jobs(&m);
+	return list_all(c, true, jobs, count);
 }
 
 int cli_model_jobs(struct cli *c, Mu__JobRow **jobs, size_t count)
 {
-	MU_CLEANUP(mu_map_clear) struct mu_map priorities = {0};
-	struct cli_model m = {0};
-
-	load_priorities(c, jobs, count, &priorities);
-	cli_jobs_derive(c, jobs, count, true);
-	if (count)
-		(void)cli_model_tracked_tres(c);
-	cli_model_begin_as(c, &m, "jobs_reply");
-	json_array(&m.json, "jobs");
-	for (size_t i = 0; i < count; i++)
-		put_job(&m.json, c, jobs[i], &priorities);
-	return end_jobs(&m);
+	return list_all(c, false, jobs, count);
 }

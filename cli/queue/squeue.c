@@ -25,6 +25,7 @@
 #include "cli/format/sluid.h"
 #include "cli/args/option.h"
 #include "cli/client/query_fields.h"
+#include "cli/client/safe_text.h"
 #include "cli/queue/squeue.h"
 #include "cli/queue/squeue_steps.h"
 #include "cli/queue/unknown_fields.h"
@@ -43,6 +44,7 @@
 	"JobID:.18,Partition:.10,UserName:.9,StartEarliest:.20,StartLikely:.20,StartTime:.20,StartBasis:.12"
 
 enum { SORT_LETTERS_MAX = 64, FIRST_MODEL_WITH_SUBMIT_LINE = 44 };
+enum { JSON_BATCH_JOBS = 2048, JSON_BATCH_BYTES = 4 << 20 };
 
 struct sort_key {
 	char letter;
@@ -645,24 +647,63 @@ static int list_steps(struct squeue *q)
 	return 0;
 }
 
+/* The jobs of --json and --yaml that have arrived, and are not printed yet. */
+struct json_batch {
+	struct squeue *q;
+	struct cli_job_listing *listing;
+	struct mu_arena arena;
+	Mu__JobRow *jobs[JSON_BATCH_JOBS];
+	size_t count;
+	bool broken;
+};
+
+static void batch_done(struct json_batch *b)
+{
+	cli_job_listing_free(b->listing);
+	mu_arena_free(&b->arena);
+}
+
+static void print_batch(struct json_batch *b)
+{
+	cli_job_listing_add(b->listing, b->jobs, b->count, &b->arena);
+	b->count = 0;
+	mu_arena_reset(&b->arena);
+}
+
+static void add_to_batch(void *arg, struct mu_view row)
+{
+	struct json_batch *b = arg;
+	const struct squeue *q = b->q;
+	Mu__JobRow *job = cli_unpack(q->cli, &mu__job_row__descriptor, row, &b->arena);
+
+	if (!job) {
+		b->broken = true;
+		return;
+	}
+	job = cli_job_named(&b->arena, job, q->id, q->ids);
+	if (job && wanted(q, job))
+		b->jobs[b->count++] = job;
+	if (b->count == JSON_BATCH_JOBS || b->arena.used_bytes >= JSON_BATCH_BYTES)
+		print_batch(b);
+}
+
 /* The model of a job needs the whole row; it comes in the order of ids. */
 static int list_json(struct squeue *q, struct mu_err *err)
 {
+	bool only_states = cli_args_has(q->args, OPT_only_job_state);
+	MU_CLEANUP(batch_done) struct json_batch b = {.q = q, .listing = cli_job_listing_new(q->cli, only_states)};
 	Mu__Query ask = q->query;
-	void **rows = NULL;
-	size_t count, kept = 0;
 
-	ask.has_with_starts = ask.with_starts = !cli_args_has(q->args, OPT_only_job_state);
-	int rc = cli_query_all(q->cli, &ask, &mu__job_row__descriptor, &rows, &count, err);
+	ask.has_with_starts = ask.with_starts = !only_states;
+	int rc = cli_query(q->cli, &ask, add_to_batch, &b, err);
 
+	if (!rc && b.broken)
+		rc = mu_fail(err, MU_EPROTO, "Malformed row in the controller's reply");
 	if (rc && !nobody_knows(q, rc))
 		return load_error(q->cli, err);
-	for (size_t i = 0; !rc && i < count; i++)
-		if ((rows[kept] = cli_job_named(&q->cli->arena, rows[i], q->id, q->ids)) && wanted(q, rows[kept]))
-			kept++;
-	if (cli_args_has(q->args, OPT_only_job_state))
-		return cli_model_job_states(q->cli, (Mu__JobRow **)rows, kept);
-	return cli_model_jobs(q->cli, (Mu__JobRow **)rows, kept);
+	print_batch(&b);
+	cli_job_listing_end(b.listing);
+	return 0;
 }
 
 static int list_once(struct squeue *q)
