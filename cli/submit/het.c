@@ -24,7 +24,8 @@ int cli_parts_add(struct cli *c, struct cli_part *parts, size_t *count, struct m
 			       MU_HET_MAX);
 	struct cli_part *p = &parts[(*count)++];
 
-	p->args.plugins.options = c->plugin_options;
+	*p = (struct cli_part){.args.plugins.options = c->plugin_options};
+	mu__job_spec__init(&p->spec);
 	cli_args_environment(&p->args, c->command, from_environment, &c->arena);
 	return 0;
 }
@@ -41,14 +42,11 @@ static size_t until_colon(char *const *words, size_t count, bool anywhere)
 int cli_parts_split(struct cli *c, const struct cli_args *first, bool anywhere, struct cli_part **ret,
 		    size_t *ret_count, struct mu_err *err)
 {
-	struct cli_part *parts = mu_arena_alloc(&c->arena, MU_HET_MAX * sizeof *parts), *last = parts;
+	struct cli_part *parts = mu_arena_reserve(&c->arena, MU_HET_MAX * sizeof *parts), *last = parts;
 	int rc = 0;
 
-	for (size_t i = 0; i < MU_HET_MAX; i++) {
-		parts[i] = (struct cli_part){0};
-		mu__job_spec__init(&parts[i].spec);
-	}
-	parts[0].args = *first;
+	parts[0] = (struct cli_part){.args = *first}; /* The others are initialized when they are added. */
+	mu__job_spec__init(&parts[0].spec);
 	*ret_count = 1;
 	for (;;) {
 		size_t n = until_colon(last->args.words, last->args.word_count, anywhere);

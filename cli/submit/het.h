@@ -16,8 +16,8 @@ struct cli_part {
 
 /* FIRST has been read up to its words: splits off the components behind it, each with what the environment
  * says. ANYWHERE: a colon may stand behind a command, as srun's do; else only before it. RET has at least
- * one, in the order written, FIRST's words without what became others'; it has MU_HET_MAX places, all
- * initialised. 0 or a sentence. */
+ * one, in the order written, FIRST's words without what became others'; it has room for MU_HET_MAX, which
+ * cli_parts_add initializes. 0 or a sentence. */
 int cli_parts_split(struct cli *c, const struct cli_args *first, bool anywhere, struct cli_part **ret,
 		    size_t *ret_count, struct mu_err *err);
 /* Another component, with what the environment says. */

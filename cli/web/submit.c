@@ -161,9 +161,7 @@ static int read_components(struct submission *s, json_t *body)
 	json_t *jobs = json_object_get(body, s->list);
 	int code = 0;
 
-	s->part = mu_arena_alloc(&r->arena, MU_HET_MAX * sizeof *s->part);
-	for (size_t i = 0; i < MU_HET_MAX; i++)
-		mu__job_spec__init(&s->part[i].spec);
+	s->part = mu_arena_reserve(&r->arena, MU_HET_MAX * sizeof *s->part);
 	if (json_array_size(jobs) && json_is_object(job))
 		return mu_fail(&r->err, MU_EINVAL, "The body has both job and %s; give only one of them",
 			       s->list);
