@@ -1,6 +1,7 @@
 /* cli/web/routes.c: see routes.h. */
 #include "cli/web/routes.h"
 
+#include <pthread.h>
 #include <string.h>
 
 #include "cli/args/option.h"
@@ -15,9 +16,20 @@
 #include "cli/web/upstream.h"
 #include "cli/web/views/view_routes.h"
 
+/* Making the document takes as long as a hundred other requests, and it never changes. */
+static struct mu_buf openapi_document;
+
+static void write_openapi(void)
+{
+	web_openapi_write(web_route_tables, web_upstream_conf(), &openapi_document);
+}
+
 static int serve_openapi(struct web_request *r)
 {
-	web_openapi_write(web_route_tables, web_upstream_conf(), &r->out);
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	(void)pthread_once(&once, write_openapi);
+	mu_buf_add(&r->out, openapi_document.data, openapi_document.len);
 	return 0;
 }
 
