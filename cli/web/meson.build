@@ -12,7 +12,7 @@ web_exe = executable('muster-web', web_body_sources, files(
     'views/entry.c', 'views/usage.c', 'views/audit.c', 'views/cluster.c', 'views/whatif_summary.c', 'views/whatif.c', 'views/view_routes.c',
     'views/nodes.c', 'views/run.c', 'views/output.c', 'views/gpu_use.c', 'login.c', 'views/usage_tree.c', 'views/faults.c', 'views/quotas.c',
     'views/rerun.c', 'views/search.c', 'routes.c',
-    'static_files.c', 'listener.c', 'deadline.c', 'server.c', 'main.c',
+    'static_files.c', 'listener.c', 'deadline.c', 'long_reply.c', 'server.c', 'main.c',
   ),
   dependencies: [web_schemas_dep, cli_shared_dep, req_client_dep, microhttpd_dep, jansson_dep, threads_dep], include_directories: root_inc,
   c_args: '-DMU_WEB_DIR="@0@"'.format(web_dir), link_args: '-Wl,--gc-sections',

@@ -14,6 +14,7 @@
 #include "cli/web/admission.h"
 #include "cli/web/deadline.h"
 #include "cli/web/login.h"
+#include "cli/web/long_reply.h"
 #include "cli/web/memory.h"
 #include "cli/web/reply.h"
 #include "cli/web/routes.h"
@@ -21,8 +22,10 @@
 #include "cli/web/upstream.h"
 #include "log/os/diag.h"
 
-enum { STREAM_BLOCK = 32 << 10, THREAD_STACK = 8 << 20 };
+enum { STREAM_BLOCK = 32 << 10 };
 
+/* Some clients insist on this type without a charset. */
+static const char json_media_type[] = "application/json";
 static const char content_policy[] =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; font-src 'self'; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; connect-src 'self'";
@@ -34,9 +37,9 @@ struct exchange {
 	const char *method, *path;
 	const char *allowed; /* the methods of the path, if this one is not among them */
 	struct web_file file;
-	struct mu_buf pending; /* of a stream */
-	size_t pending_sent;
-	bool signed_on; /* the token is from the proxy */
+	struct mu_buf events;  /* of a stream */
+	struct mu_view unsent; /* of those, or of a part of a long reply */
+	bool signed_on;	       /* the token is from the proxy */
 	int64_t began_msec;
 };
 
@@ -218,25 +221,70 @@ static enum MHD_Result queue(struct exchange *x, struct MHD_Connection *connecti
 	return result;
 }
 
+static ssize_t take_unsent(struct exchange *x, char *out, size_t capacity)
+{
+	size_t len = x->unsent.len < capacity ? x->unsent.len : capacity;
+
+	memcpy(out, x->unsent.data, len);
+	x->unsent = (struct mu_view){x->unsent.data + len, x->unsent.len - len};
+	return (ssize_t)len;
+}
+
 /* Blocks, which is allowed with a thread for each connection. */
 static ssize_t read_stream(void *arg, uint64_t offset, char *out, size_t capacity)
 {
 	struct exchange *x = arg;
 
-	if (x->pending_sent == x->pending.len) {
-		mu_buf_reset(&x->pending);
-		x->pending_sent = 0;
+	if (!x->unsent.len) {
+		mu_buf_reset(&x->events);
 		cli_caller_set(&x->request->caller);
-		bool goes_on = x->request->stream_next(x->request, &x->pending);
+		bool goes_on = x->request->stream_next(x->request, &x->events);
 		cli_caller_set(NULL);
 		if (!goes_on)
 			return MHD_CONTENT_READER_END_OF_STREAM;
+		x->unsent = (struct mu_view){x->events.data, x->events.len};
 	}
-	size_t len =
-	    x->pending.len - x->pending_sent < capacity ? x->pending.len - x->pending_sent : capacity;
-	memcpy(out, x->pending.data + x->pending_sent, len);
-	x->pending_sent += len;
-	return (ssize_t)len;
+	return take_unsent(x, out, capacity);
+}
+
+/* Blocks too. The status has been sent, so a failure can only show as a reply that is cut off. */
+static ssize_t read_long_reply(void *arg, uint64_t offset, char *out, size_t capacity)
+{
+	struct exchange *x = arg;
+	const struct web_request *r = x->request;
+
+	if (!x->unsent.len)
+		x->unsent = web_long_reply_next(x->request);
+	if (x->unsent.len)
+		return take_unsent(x, out, capacity);
+	if (!r->err.code)
+		return MHD_CONTENT_READER_END_OF_STREAM;
+	diag_info("The reply to %.16s %.200s by %s is cut off: %s", x->method, x->path, r->user, r->err.text);
+	return MHD_CONTENT_READER_END_WITH_ERROR;
+}
+
+static bool is_stream(const struct web_request *r)
+{
+	return !r->err.code && r->stream_next;
+}
+
+/* Unless the reply is a stream, this leaves it in r->out and its status in r->status. */
+static void produce(struct web_request *r)
+{
+	cli_caller_set(&r->caller);
+	if (!r->err.code && !web_body_to_query(r)) {
+		int code = r->route->handle ? r->route->handle(r) : web_command_route(r);
+
+		r->err.code = code;
+		web_command_take_warnings(r);
+	}
+	(void)web_memory_refusal(r); /* A command may have reported it as something else. */
+	if (!is_stream(r)) {
+		r->status = web_reply_finish(r);
+		web_upstream_release(r);
+	}
+	web_memory_settle(r);
+	cli_caller_set(NULL);
 }
 
 static enum MHD_Result respond(struct exchange *x, struct MHD_Connection *connection)
@@ -251,25 +299,17 @@ static enum MHD_Result respond(struct exchange *x, struct MHD_Connection *connec
 			x->file.fd = -1;
 		return queue(x, connection, 200, x->file.type, response);
 	}
-	cli_caller_set(&r->caller);
-	if (!r->err.code && !web_body_to_query(r)) {
-		int code = r->route->handle ? r->route->handle(r) : web_command_route(r);
-
-		r->err.code = code;
-		web_command_take_warnings(r);
-	}
-	(void)web_memory_refusal(r); /* A command may have reported it as something else. */
-	bool streams = !r->err.code && r->stream_next;
-	unsigned status = streams ? 200 : web_reply_finish(r);
-	web_memory_settle(r);
-	cli_caller_set(NULL);
-	if (streams)
+	if (r->err.code || !(r->route->flags & WEB_LONG))
+		produce(r);
+	else if (web_long_reply_start(r, produce))
+		return queue(x, connection, 200, json_media_type,
+			     MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK,
+							       read_long_reply, x, NULL));
+	if (is_stream(r))
 		return queue(
-		    x, connection, status, "text/event-stream",
+		    x, connection, 200, "text/event-stream",
 		    MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK, read_stream, x, NULL));
-	web_upstream_release(r);
-	/* Some clients insist on this type without a charset. */
-	return queue(x, connection, status, "application/json",
+	return queue(x, connection, r->status, json_media_type,
 		     MHD_create_response_from_buffer(r->out.len, r->out.data, MHD_RESPMEM_PERSISTENT));
 }
 
@@ -337,7 +377,8 @@ static void on_completed(void *arg, struct MHD_Connection *connection, void **co
 	web_deadline_restart(deadline_of(connection), WEB_IDLE_SEC);
 	if (x->file.fd >= 0)
 		close(x->file.fd);
-	mu_buf_free(&x->pending);
+	mu_buf_free(&x->events);
+	web_long_reply_stop(x->request);
 	web_upstream_release(x->request);
 	web_limits_leave(&x->ticket);
 	web_memory_release(x->request);
@@ -380,7 +421,7 @@ static struct MHD_Daemon *start_daemon(const struct web_listener *listener,
 	    {MHD_OPTION_CONNECTION_TIMEOUT, WEB_IDLE_SEC, NULL},
 	    /* The library keeps a second copy of the cookies. */
 	    {MHD_OPTION_CONNECTION_MEMORY_LIMIT, (intptr_t)2 * WEB_HEADERS_MAX, NULL},
-	    {MHD_OPTION_THREAD_STACK_SIZE, THREAD_STACK, NULL},
+	    {MHD_OPTION_THREAD_STACK_SIZE, WEB_THREAD_STACK, NULL},
 	    {tls ? MHD_OPTION_HTTPS_MEM_CERT : MHD_OPTION_END, 0, (void *)options->tls_cert},
 	    {MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)options->tls_key},
 	    {MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)"NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"},

@@ -1,8 +1,9 @@
 """muster-web refuses a request that is too large before the work, and shares its memory among the users."""
+import json
 import os
 
 import rest
-from harness import USER, check, test, wait_until
+from harness import USER, check, equal, test, wait_until
 from rest import SLURM, SLURMDB
 
 MIB = 1 << 20
@@ -67,3 +68,28 @@ def test_web_memory_is_shared(t):
         return reply.split()[1] == "100"
 
     wait_until("the user's share to be free again", 60, is_admitted)
+
+
+@test(sizes="ci full")
+def test_web_long_reply_streams(t):
+    """The reply is longer than a user's 16 MiB. Jobs change while it is half read, and it still shows one moment."""
+    c, root, user = start(t, "--max-memory=64")
+    c.run("muster", "bench", "submit", "-c", 16, "-n", 4000, timeout=300).ok()
+    for _ in range(3):
+        connection, response = user.open("GET", SLURM + "jobs")
+        check(response.read(100).startswith(b'{"meta":'), "the reply does not start with its meta part")
+        response.close()
+        connection.close()
+    connection, response = user.open("GET", SLURM + "jobs")
+    equal((response.status, response.headers["Transfer-Encoding"]), (200, "chunked"), "the status and the encoding")
+    text = response.read(MIB)
+    c.run("scancel", 4000).ok()
+    text += response.read()
+    connection.close()
+    check(len(text) > 16 * MIB, "the reply has only %d bytes", len(text))
+    reply = json.loads(text)
+    equal([(job["job_id"], job["job_state"]) for job in reply["jobs"]], [(job, ["PENDING"]) for job in range(1, 4001)], "the jobs")
+    equal((reply["errors"], reply["warnings"]), ([], []), "the end of the reply")
+    printed = c.run("squeue", "--json", "--at", "@%(position)d,%(now_usec)d" % reply["meta"]["as_of"], user=USER).ok().out
+    check(json.loads(printed)["jobs"] == reply["jobs"], "squeue --json lists other jobs for that moment")
+    check("Content-Length" in root.get(SLURM + "job/1").headers, "a short reply has no length")

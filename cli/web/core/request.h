@@ -1,4 +1,4 @@
-/* cli/web/core/request.h: one HTTP request, as a route's handler sees it. A request stays on one thread.
+/* cli/web/core/request.h: one HTTP request, as a route's handler sees it. One thread at a time uses a request.
  *
  * proto/value/json.h and jansson.h declare the same names, so a file can include only one of them. */
 #ifndef CLI_WEB_REQUEST_H
@@ -11,7 +11,7 @@
 #include "cli/client/cli.h"
 #include "cli/web/core/route.h"
 
-enum { WEB_PARAMS_MAX = 64, WEB_NOTES_MAX = 64 };
+enum { WEB_PARAMS_MAX = 64, WEB_NOTES_MAX = 64, WEB_THREAD_STACK = 8 << 20 };
 
 struct req_client;
 
@@ -67,7 +67,8 @@ struct web_request {
 	const char *warning[WEB_NOTES_MAX];
 	unsigned warning_count;
 	struct mu_err err;
-	unsigned status; /* HTTP status; 0: derived from err */
+	unsigned status;		   /* HTTP status; 0: derived from err */
+	struct web_long_reply *long_reply; /* of a WEB_LONG route: see cli/web/long_reply.h */
 
 	/* Set by the handler of a WEB_STREAM route. It appends at least one byte to OUT within a few seconds, or
 	 * returns false to end the stream. */

@@ -24,11 +24,12 @@ struct web_param {
 };
 
 enum web_route_flags {
-	WEB_AT = 1,	/* takes ?at= */
-	WEB_PUBLIC = 2, /* needs no token, and cannot reach the controllers */
-	WEB_STREAM = 4, /* replies with server-sent events, and counts against the limit of streams */
-	WEB_REPORT = 8, /* the command's output is the reply even if its exit code is not 0 */
-	WEB_CHANGE = 16 /* a GET that changes something, so an unknown parameter is an error */
+	WEB_AT = 1,	 /* takes ?at= */
+	WEB_PUBLIC = 2,	 /* needs no token, and cannot reach the controllers */
+	WEB_STREAM = 4,	 /* replies with server-sent events, and counts against the limit of streams */
+	WEB_REPORT = 8,	 /* the command's output is the reply even if its exit code is not 0 */
+	WEB_CHANGE = 16, /* a GET that changes something, so an unknown parameter is an error */
+	WEB_LONG = 32	 /* the command's output is not changed afterwards, and is sent while it is written */
 };
 
 /* A list of routes ends with a zeroed row. A route of v0.0.41 is served in every version of the data model
