@@ -334,7 +334,7 @@ static int try_record(struct answer *a, struct mu_view key, struct mu_view value
 
 	if (key.len != 8 || value.len <= VIEW_HIST_HEAD)
 		return 0;
-	if (a->source.past && mu_get_be64(value.data) > a->source.pos)
+	if ((a->source.past || a->source.is_recent) && mu_get_be64(value.data) > a->source.pos)
 		return 0;
 	if ((value.data[16] & VIEW_HIST_SUPERSEDED) && !a->query->duplicates)
 		return 0;

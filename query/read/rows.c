@@ -579,7 +579,7 @@ struct query_caller query_caller_of(const Mu__Author *author)
 				     .group_count = author->n_groups};
 }
 
-static bool reads_history(const Mu__Query *q)
+static bool reads_history(const Mu__Query *q, bool is_past)
 {
 	switch (q->what) {
 	case MU__WHAT__WHAT_JOBS:
@@ -594,7 +594,7 @@ static bool reads_history(const Mu__Query *q)
 	case MU__WHAT__WHAT_SHARES:
 	case MU__WHAT__WHAT_PRIORITY:
 	case MU__WHAT__WHAT_QUOTAS:
-		return q->at && *q->at; /* They need the past as a state, not as rows. */
+		return is_past; /* They need the past as a state, not as rows. */
 	default:
 		return true;
 	}
@@ -618,10 +618,16 @@ bool query_accepts_preview(const Mu__Query *query)
 static int open_source(struct view *v, const struct live *preview, const Mu__Query *query, struct source *ret,
 		       struct mu_err *err)
 {
+	bool has_at = query->at && *query->at;
+	bool continues_listing = has_at && !query->needs_past;
+	bool accepts_recent = query->what == MU__WHAT__WHAT_ACCT || !reads_history(query, false);
+
 	assert(!preview || query_accepts_preview(query));
 	if (preview)
 		return source_open_preview(v, preview, ret, err);
-	if (reads_history(query))
+	if (continues_listing && accepts_recent && source_open_recent(v, query->at, ret))
+		return 0;
+	if (reads_history(query, has_at))
 		return source_open(v, query->at, ret, err);
 	return source_open_rows(v, query->at, ret, err);
 }
@@ -631,7 +637,7 @@ static int settle_moment(struct answer *a)
 {
 	struct view *v = a->source.v;
 
-	if (!a->source.past && !a->source.has_past_rows)
+	if (!a->source.past && !a->source.has_past_rows && !a->source.is_recent)
 		return 0;
 	unsigned hidden = query_hidden_in_past(&a->rights);
 	/* A listing is kept together by a position, never by a time. */
@@ -659,6 +665,9 @@ int query_preview_rows(struct view *v, const struct live *preview, const Mu__Que
 
 	if (code)
 		return code;
+	/* Tables, which name their fields, are the most frequent listings, and do not stay at one position. */
+	if (a.source.has_live && !query->n_job_field && !query->needs_past)
+		recent_rows_keep(&v->recent, &a.source.live);
 	a.limit = query->page_bytes ? query->page_bytes : ANSWER_PAGE_DEFAULT;
 	if (a.limit > ANSWER_PAGE_MAX)
 		a.limit = ANSWER_PAGE_MAX;

@@ -107,10 +107,22 @@ int source_open_preview(struct view *v, const struct live *preview, struct sourc
 	return 0;
 }
 
+bool source_open_recent(struct view *v, const char *at, struct source *ret)
+{
+	struct live rows;
+	uint64_t pos = 0;
+
+	if (at[0] != '@' || parse_at(v, at, &pos, NULL) || pos == view_pos(v) || !recent_rows_find(&v->recent, pos, &rows))
+		return false;
+	*ret = source_of(v, rows);
+	ret->is_recent = true;
+	return true;
+}
+
 void source_close(struct source *s)
 {
 	live_done(&s->live);
-	s->has_live = s->has_past_rows = false;
+	s->has_live = s->has_past_rows = s->is_recent = false;
 	if (s->past)
 		view__past_put(s->v, s->past);
 	if (s->read)

@@ -17,6 +17,7 @@ struct source {
 	/* The past. */
 	struct view_past *past;
 	bool has_past_rows; /* instead of PAST: LIVE has the rows, but no job indexes */
+	bool is_recent;	    /* instead of PAST: LIVE is what the present was, and HAS_LIVE is set */
 };
 
 /* Opens the moment AT ("" or NULL: now, "@POS", "=USEC"): 0, MU_EINVAL, MU_ENOENT, MU_ENOTREADY, ... */
@@ -26,6 +27,8 @@ int source_open(struct view *v, const char *at, struct source *ret, struct mu_er
 int source_open_rows(struct view *v, const char *at, struct source *ret, struct mu_err *err);
 /* The same for the present as PREVIEW (live_view.h) has it, or as the database has it if that is NULL. */
 int source_open_preview(struct view *v, const struct live *preview, struct source *ret, struct mu_err *err);
+/* Opens the past position AT if query/store/recent_rows.h has it, without SNAPSHOT and READ. */
+bool source_open_recent(struct view *v, const char *at, struct source *ret);
 void source_close(struct source *s);
 
 /* Gives KIND's rows in key order whose key begins with PREFIX and lies behind AFTER (empty: all). A non-zero

@@ -47,6 +47,7 @@ void view__live_apply(struct view *v, const struct view_entry *entry)
 	pthread_mutex_lock(&v->live_lock);
 	put_entry(&v->live, entry);
 	pthread_mutex_unlock(&v->live_lock);
+	recent_rows_expire(&v->recent);
 }
 
 void view__live_replace(struct view *v, const struct view_entry *all)
@@ -58,6 +59,7 @@ void view__live_replace(struct view *v, const struct view_entry *all)
 	v->live = fresh;
 	pthread_mutex_unlock(&v->live_lock);
 	live_done(&old);
+	recent_rows_clear(&v->recent);
 }
 
 struct live view__live_snapshot(struct view *v)

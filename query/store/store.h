@@ -39,6 +39,7 @@
 #include "query/store/dirty_rows.h"
 #include "query/store/forecast_cache.h"
 #include "query/store/live.h"
+#include "query/store/recent_rows.h"
 #include "query/store/prefixes.h"
 #include "query/store/view.h"
 
@@ -153,6 +154,7 @@ struct view {
 	pthread_mutex_t live_lock; /* held to change LIVE, and to take a snapshot of it */
 	struct live live;
 
+	struct recent_rows recent;
 	pthread_mutex_t past_lock;
 	struct view_past past[VIEW_PAST_STATES];
 	struct live past_rows[VIEW_PAST_STATES]; /* the most recently used first */

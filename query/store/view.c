@@ -408,6 +408,7 @@ struct view *view_close(struct view *v)
 		pthread_mutex_unlock(&v->writer);
 	}
 	view__past_free(v);
+	recent_rows_clear(&v->recent);
 	sch_state_free(v->fill_state);
 	if (v->db)
 		close_store(v);

@@ -14,6 +14,7 @@
 #include "proto/value/states.h"
 #include "query/audit/history.h"
 #include "query/read/rows.h"
+#include "query/read/source.h"
 #include "tests/query/fake.h"
 
 #define SET(row, field, value) ((row)->has_##field = 1, (row)->field = (value))
@@ -349,6 +350,37 @@ Test(rows, answers, .init = setup, .fini = teardown)
 		cr_expect_eq(pages, words, "%s: %u rows in pages instead of %u", cases[i].what, pages, words);
 		mu_buf_free(&all);
 	}
+}
+
+/* The rest of a listing is read from the snapshot of its first answer, and is what a replay gives. */
+Test(rows, listing_continues_at_its_position, .init = setup, .fini = teardown)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf event = {0};
+	char *at = mu_arena_printf(&arena, "@%llu", (unsigned long long)history.count);
+	Mu__Query running = {.what = MU__WHAT__WHAT_JOBS, NUM(state, 6, 1)};
+	Mu__Query records = {.what = MU__WHAT__WHAT_ACCT};
+	struct made ended = jobs[1], unseen = jobs[0];
+	struct source source;
+
+	cr_assert_str_eq(answer(&running, &root), "2");
+	ended.end = 800;
+	put_job(&event, &ended, JOB_COMPLETED);
+	unseen.id = 6;
+	unseen.end = 800;
+	put_job(&event, &unseen, JOB_CANCELLED);
+	entry(&event, 800);
+	apply_all();
+	cr_expect_str_eq(answer(&running, &root), "");
+	cr_assert(source_open_recent(v, at, &source));
+	source_close(&source);
+	cr_expect_not(source_open_recent(v, "@2", &source), "no query has seen that position");
+	running.at = records.at = at;
+	cr_expect_str_eq(answer(&running, &root), "2");
+	const char *continued = answer(&records, &root);
+
+	cr_expect(strstr(continued, "2/2R") && !strstr(continued, "6/"), "the records are %s", continued);
+	records.has_needs_past = records.needs_past = true;
+	cr_expect_str_eq(continued, answer(&records, &root));
 }
 
 Test(rows, privacy_and_slim, .init = setup, .fini = teardown)
