@@ -105,16 +105,13 @@ GET(flags)
 /* Of a user the accounts, of an account the users. */
 GET(coordinators)
 {
-	struct mgr *m = c->m;
 	char **name = NULL;
 	size_t count = 0;
 
-	for (size_t i = 0; c->entity == MGR_USER && i < m->accounts; i++)
-		if (c->user && mgr_coordinates(m, c->user->name, m->account[i]->name, true))
-			MGR_PUSH(m, name, count, m->account[i]->name);
-	for (size_t i = 0; c->entity != MGR_USER && c->account && i < m->users; i++)
-		if (mgr_coordinates(m, m->user[i]->name, c->account->name, true))
-			MGR_PUSH(m, name, count, m->user[i]->name);
+	if (c->entity == MGR_USER && c->user)
+		name = mgr_coordinated_accounts(c->m, c->user->name, &count);
+	else if (c->entity != MGR_USER && c->account)
+		name = mgr_coordinators(c->m, c->account->name, &count);
 	mgr_join(name, count, out);
 }
 

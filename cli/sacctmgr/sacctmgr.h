@@ -240,6 +240,9 @@ char **mgr_qos_list(const struct mgr *m, const struct mgr_assoc *a, size_t *ret_
 const Mu__AssocRow *mgr_inherited(const struct mgr *m, const struct mgr_assoc *a);
 bool mgr_below(const struct mgr_assoc *a, const struct mgr_assoc *top); /* or TOP itself */
 bool mgr_coordinates(const struct mgr *m, const char *user, const char *account, bool inherited);
+/* For listings, with what is inherited. These test only the pairs that can match. */
+char **mgr_coordinated_accounts(struct mgr *m, const char *user, size_t *ret_count);
+char **mgr_coordinators(struct mgr *m, const char *account, size_t *ret_count);
 /* Fails if a changed association, or one below it, is left without access to its default QOS. */
 int mgr_check_qos(struct mgr *m, struct mu_err *err);
 

@@ -78,6 +78,57 @@ bool mgr_coordinates(const struct mgr *m, const char *user, const char *account,
 	return a || coordinates_directly(m, user, account);
 }
 
+static bool may_coordinate(const struct mgr *m, const char *user)
+{
+	for (size_t i = 0; i < m->accounts; i++) {
+		const Mu__AccountRow *row = m->account[i];
+
+		if (row->users_are_coords || mgr_contains(row->coordinator, row->n_coordinator, user))
+			return true;
+	}
+	return false;
+}
+
+char **mgr_coordinated_accounts(struct mgr *m, const char *user, size_t *ret_count)
+{
+	char **names = NULL;
+
+	*ret_count = 0;
+	if (!may_coordinate(m, user))
+		return NULL;
+	for (size_t i = 0; i < m->accounts; i++)
+		if (mgr_coordinates(m, user, m->account[i]->name, true))
+			MGR_PUSH(m, names, *ret_count, m->account[i]->name);
+	return names;
+}
+
+static char **add_named_coordinators(struct mgr *m, const char *account, char **names, size_t *count)
+{
+	const Mu__AccountRow *row = mgr_account(m, account);
+
+	for (size_t i = 0; row && i < row->n_coordinator; i++)
+		if (mgr_user(m, row->coordinator[i]) && !mgr_contains(names, *count, row->coordinator[i]))
+			MGR_PUSH(m, names, *count, row->coordinator[i]);
+	return names;
+}
+
+char **mgr_coordinators(struct mgr *m, const char *account, size_t *ret_count)
+{
+	char **names = NULL;
+
+	*ret_count = 0;
+	if (users_coordinate(m, account)) {
+		for (size_t i = 0; i < m->users; i++)
+			if (mgr_coordinates(m, m->user[i]->name, account, true))
+				MGR_PUSH(m, names, *ret_count, m->user[i]->name);
+		return names;
+	}
+	names = add_named_coordinators(m, account, names, ret_count);
+	for (const struct mgr_assoc *a = mgr_assoc(m, m->local, account, NULL, NULL); a && a->parent; a = a->parent)
+		names = add_named_coordinators(m, a->parent->row->account, names, ret_count);
+	return names;
+}
+
 static bool is_affected(const struct mgr_assoc *a)
 {
 	while (a && !a->changed)
