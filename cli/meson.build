@@ -96,7 +96,12 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
   ),
   dependencies: cli_deps, c_args: cli_args, include_directories: spank_inc)
 cli_dep = declare_dependency(link_with: cli_local_lib, dependencies: [cli_shared_dep, broadcast_dep, spank_dep])
-muster_exe = executable('muster', 'program.c', dependencies: cli_dep, install: true)
+# Loading these libraries would take a quarter of a command's start. The archives come first, so the linker drops the shared ones.
+command_archives = []
+foreach name : ['libprotobuf-c', 'libsodium', 'yaml-0.1', 'liblz4', 'libelf']
+  command_archives += dependency(name, static: portable or get_option('b_sanitize') == 'none')
+endforeach
+muster_exe = executable('muster', 'program.c', dependencies: [command_archives, cli_dep], install: true)
 
 # The commands are links to it.
 foreach name : ['sbatch', 'srun', 'squeue', 'sinfo', 'scancel', 'scontrol', 'sacct', 'sdiag', 'salloc', 'sattach', 'sbcast', 'sacctmgr',
