@@ -213,10 +213,10 @@ def words(row, scene):
     return [word.format(**scene) for word in shlex.split(row.line)]
 
 
-def missing(c):
-    """The commands and muster verbs that have no row."""
+def missing(c, lines=tuple(row.line for row in ROWS)):
+    """The commands and muster verbs with which none of LINES starts."""
     with open(os.path.join(TOP, "cli/main.c")) as f:
         commands = set(re.findall(r'\{"(\w+)", cli_\w+,', f.read()))
     verbs = {"muster " + verb for verb in c.muster_verbs()}
     assert "squeue" in commands and "muster why" in verbs, "the lists of commands were not found"
-    return sorted(name for name in commands | verbs if not any((row.line + " ").startswith(name + " ") for row in ROWS))
+    return sorted(name for name in commands | verbs if not any((line + " ").startswith(name + " ") for line in lines))
