@@ -247,6 +247,8 @@ static void on_role(void *arg, enum log_role role, uint64_t term, uint64_t leade
 	}
 	if (won)
 		keep_time(c);
+	if (role == LOG_FOLLOWER && !c->closing)
+		ctl_req_retry_waiting(c);
 }
 
 static void follow_up_restore(struct ctl *c)

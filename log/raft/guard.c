@@ -18,12 +18,6 @@ static void *must(void *p)
 	return p;
 }
 
-static void touched(struct log_guard *g)
-{
-	if (g->config.touched && !g->closing)
-		g->config.touched(g->config.arg);
-}
-
 static void die(struct log_guard *g, const char *what, int status)
 {
 	g->config.fatal(g->config.arg, what, status);
@@ -43,12 +37,6 @@ unsigned log_guard_write_wait_msec(const struct log_guard *g)
 
 /* ---- the log in memory ---- */
 
-/* An installation is under way: the core has emptied its log and writes the snapshot. */
-static bool installing(const struct raft *r)
-{
-	return r->snapshot.put.data != NULL && r->last_stored == 0;
-}
-
 /* The first index of ours that REQUEST contradicts, 0 when it contradicts none. */
 static raft_index conflict(const struct raft *r, const struct raft_append_entries *request)
 {
@@ -67,31 +55,6 @@ static raft_index conflict(const struct raft *r, const struct raft_append_entrie
 
 /* ---- peers ---- */
 
-static int server_index(const struct raft *r, raft_id id)
-{
-	for (unsigned i = 0; i < r->configuration.n; i++)
-		if (r->configuration.servers[i].id == id)
-			return (int)i;
-	return -1;
-}
-
-static struct guard_peer *peer_of(struct log_guard *g, raft_id id)
-{
-	struct guard_peer *idle = NULL;
-	for (unsigned i = 0; i < GUARD_PEERS_MAX; i++) {
-		struct guard_peer *p = &g->peer[i];
-		if (p->id == id)
-			return p;
-		if (!idle && (!p->id || (!p->in_flight && server_index(g->r, p->id) < 0)))
-			idle = p;
-	}
-	if (!idle)
-		return NULL; /* more servers than any configuration of ours: no bookkeeping, only less comfort
-			      */
-	*idle = (struct guard_peer){.id = id};
-	return idle;
-}
-
 /* The core counts what it handed to send as sent; after a cut it has to go on where the cut was. */
 static void mend_next(struct log_guard *g)
 {
@@ -100,7 +63,7 @@ static void mend_next(struct log_guard *g)
 		struct guard_peer *p = &g->peer[k];
 		if (!p->next)
 			continue;
-		int i = server_index(r, p->id);
+		int i = guard_server_index(r, p->id);
 		if (r->state == RAFT_LEADER && i >= 0) {
 			struct raft_progress *progress = &r->leader_state.progress[i];
 			if (progress->next_index > p->next && p->next > progress->match_index)
@@ -164,6 +127,11 @@ static void open_term(struct log_guard *g)
 	}
 }
 
+static bool barrier_is_stored(const struct log_guard *g)
+{
+	return g->lead_term == g->r->current_term && g->r->last_stored >= g->floor;
+}
+
 bool log_guard_settled(const struct log_guard *g)
 {
 	const struct raft *r = g->r;
@@ -187,7 +155,7 @@ bool log_guard_may_snapshot(struct log_guard *g)
 raft_index log_guard_match(const struct log_guard *g, raft_id id)
 {
 	const struct raft *r = g->r;
-	int i = server_index(r, id);
+	int i = guard_server_index(r, id);
 	if (r->state != RAFT_LEADER || i < 0)
 		return 0;
 	return id == r->id ? r->last_stored : r->leader_state.progress[i].match_index;
@@ -218,7 +186,7 @@ static void lift(struct log_guard *g, struct raft_append_entries *a)
 {
 	struct raft *r = g->r;
 	if (!guard_on(g, LOG_G10) || r->state == RAFT_UNAVAILABLE || a->term < r->current_term ||
-	    a->prev_log_index >= r->log.offset || installing(r))
+	    a->prev_log_index >= r->log.offset || guard_is_installing(r))
 		return;
 	raft_index to = r->log.snapshot.last_index;
 	raft_index skip = to - a->prev_log_index;
@@ -318,17 +286,30 @@ static void receive_install(struct log_guard *g, struct raft_message *m)
 		g->match = last;
 }
 
-/* Votes and acknowledgements that must not reach the core. */
+/* Keeps a message that the core may see only after our writes. Its sender would repeat it a heartbeat later, or never. */
+static bool postpone(struct log_guard *g, const struct raft_message *m)
+{
+	struct raft *r = g->r;
+	if (m->type == RAFT_IO_TIMEOUT_NOW && guard_on(g, LOG_G4) && guard_is_writing(g)) {
+		g->transfer = m->timeout_now;
+		g->transfer_until = r->io->time(r->io) + r->election_timeout; /* when the leader gives it up */
+		return true;
+	}
+	if (m->type != RAFT_IO_APPEND_ENTRIES_RESULT || !guard_on(g, LOG_G1) || r->state != RAFT_LEADER)
+		return false;
+	const struct raft_append_entries_result *result = &m->append_entries_result;
+	if (result->rejected || result->term > r->current_term || barrier_is_stored(g))
+		return false;
+	struct guard_peer *p = guard_peer_of(g, m->server_id);
+	if (p)
+		p->early_ack = *result;
+	return true;
+}
+
+/* Requests for votes that must not reach the core. */
 static bool refuse(struct log_guard *g, const struct raft_message *m)
 {
 	const struct raft *r = g->r;
-	if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT)
-		return guard_on(g, LOG_G1) && r->state == RAFT_LEADER &&
-		       m->append_entries_result.rejected == 0 &&
-		       m->append_entries_result.term <= r->current_term &&
-		       (g->lead_term != r->current_term || r->last_stored < g->floor);
-	if (m->type == RAFT_IO_TIMEOUT_NOW)
-		return guard_on(g, LOG_G4) && (g->writes || installing(r));
 	if (m->type != RAFT_IO_REQUEST_VOTE)
 		return false;
 	if (!m->request_vote.disrupt_leader && r->io->time(r->io) < g->born + g->config.quiet_msec)
@@ -347,25 +328,62 @@ static bool would_block(const struct log_guard *g, const struct raft_message *m)
 	return m->type != RAFT_IO_APPEND_ENTRIES_RESULT || m->append_entries_result.term > g->r->current_term;
 }
 
+/* A leader that cannot store its successor's term steps down in its own, as it does without a majority. */
+static void step_down(struct log_guard *g)
+{
+	struct raft *r = g->r;
+	for (unsigned i = 0; i < r->configuration.n; i++)
+		r->leader_state.progress[i].recent_recv = false;
+	guard_expire_timer(g);
+}
+
+/* The core probes a follower once in each heartbeat. A new leader cannot commit before it has found where their logs
+ * agree, so it follows a rejection with the next probe at once. */
+static void hurry_probe(struct log_guard *g, const struct raft_message *m)
+{
+	struct raft *r = g->r;
+	int i = guard_server_index(r, m->server_id);
+	if (r->state != RAFT_LEADER || i < 0 || !m->append_entries_result.rejected || r->commit_index >= g->floor)
+		return;
+	struct guard_peer *p = guard_peer_of(g, m->server_id);
+	if (p)
+		p->early_ack.term = 0;
+	r->leader_state.progress[i].last_send = 0;
+}
+
+static bool admit(struct log_guard *g, const struct raft_message *m)
+{
+	if (!guard_repair_admit(g, m) || refuse(g, m))
+		return false;
+	if (would_block(g, m)) {
+		if (g->r->state == RAFT_LEADER && m->type == RAFT_IO_APPEND_ENTRIES)
+			step_down(g);
+		return false;
+	}
+	return !postpone(g, m) && guard_election_admit(g, m);
+}
+
 static void receive(struct raft_io *io, struct raft_message *m)
 {
 	struct log_guard *g = guard_of(io);
 	log_guard_flush(g);
-	if (!guard_repair_admit(g, m) || refuse(g, m) || would_block(g, m)) {
+	if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT)
+		hurry_probe(g, m);
+	if (!admit(g, m)) {
 		drop_message(m);
 		g->stats.dropped++;
-		return;
-	}
-	if (m->type == RAFT_IO_APPEND_ENTRIES)
+	} else if (m->type == RAFT_IO_APPEND_ENTRIES) {
 		receive_append(g, m);
-	else if (m->type == RAFT_IO_INSTALL_SNAPSHOT)
+	} else if (m->type == RAFT_IO_INSTALL_SNAPSHOT) {
 		receive_install(g, m);
-	else if (m->type == RAFT_IO_REQUEST_VOTE && guard_on(g, LOG_G11) && g->r->state != RAFT_UNAVAILABLE)
+	} else if (m->type == RAFT_IO_REQUEST_VOTE && guard_on(g, LOG_G11) && g->r->state != RAFT_UNAVAILABLE) {
 		guard_conf_vote(g, m);
-	else
+	} else {
 		g->recv(io, m);
+	}
+	guard_election_advance(g, false);
 	open_term(g);
-	touched(g);
+	guard_touched(g);
 }
 
 void log_guard_receive(struct log_guard *g, struct raft_message *message)
@@ -385,6 +403,35 @@ static void deliver_waiting(struct log_guard *g)
 	receive(g->r->io, &m); /* copies the address before it lets go of ours */
 }
 
+static void deliver_early_acks(struct log_guard *g)
+{
+	struct raft *r = g->r;
+	for (unsigned k = 0; k < GUARD_PEERS_MAX && r->state == RAFT_LEADER && barrier_is_stored(g); k++) {
+		struct guard_peer *p = &g->peer[k];
+		struct raft_message m = {.type = RAFT_IO_APPEND_ENTRIES_RESULT,
+					 .server_id = p->id,
+					 .server_address = "",
+					 .append_entries_result = p->early_ack};
+		p->early_ack.term = 0;
+		if (m.append_entries_result.term == r->current_term)
+			log_guard_receive(g, &m);
+	}
+}
+
+static void deliver_transfer(struct log_guard *g)
+{
+	struct raft *r = g->r;
+	if (!g->transfer.term || guard_is_writing(g))
+		return;
+	struct raft_message m = {.type = RAFT_IO_TIMEOUT_NOW, .server_address = "", .timeout_now = g->transfer};
+	g->transfer.term = 0;
+	if (r->state != RAFT_FOLLOWER || r->current_term != m.timeout_now.term || r->io->time(r->io) >= g->transfer_until)
+		return;
+	m.server_id = r->follower_state.current_leader.id;
+	if (m.server_id)
+		log_guard_receive(g, &m);
+}
+
 void log_guard_release(struct log_guard *g)
 {
 	g->waits_for_app = false;
@@ -396,7 +443,7 @@ static void tick(struct raft_io *io)
 	struct log_guard *g = guard_of(io);
 	struct raft *r = g->r;
 	log_guard_flush(g);
-	if (guard_on(g, LOG_G4) && r->state == RAFT_FOLLOWER && (g->writes || installing(r)))
+	if (guard_on(g, LOG_G4) && r->state == RAFT_FOLLOWER && guard_is_writing(g))
 		r->election_timer_start = io->time(io);
 	/* Left over when a snapshot was installed on top of an uncommitted configuration. */
 	if (guard_on(g, LOG_G8) && r->configuration_uncommitted_index &&
@@ -404,8 +451,9 @@ static void tick(struct raft_io *io)
 		r->configuration_uncommitted_index = 0;
 	if (guard_repair_tick(g))
 		g->tick(io);
+	guard_election_advance(g, true);
 	open_term(g);
-	touched(g);
+	guard_touched(g);
 }
 
 /* ---- sending ---- */
@@ -423,7 +471,7 @@ static void copy_sent(struct raft_io_send *req, int status)
 	struct guard_copy *c = (struct guard_copy *)req;
 	(void)status;
 	if (c->bytes) {
-		struct guard_peer *p = peer_of(c->g, c->to);
+		struct guard_peer *p = guard_peer_of(c->g, c->to);
 		if (p)
 			p->in_flight = p->in_flight > c->bytes ? p->in_flight - c->bytes : 0;
 	}
@@ -453,7 +501,7 @@ static int send_copy(struct log_guard *g, const struct raft_message *message)
 		}
 		m.append_entries.entries = c->entries;
 	}
-	struct guard_peer *p = peer_of(g, c->to);
+	struct guard_peer *p = guard_peer_of(g, c->to);
 	if (p)
 		p->in_flight += c->bytes;
 	int rv = g->in.send(g->r->io, &c->inner, &m, copy_sent);
@@ -500,7 +548,7 @@ static int send_append(struct log_guard *g, struct raft_io_send *req, const stru
 		       raft_io_send_cb cb)
 {
 	struct raft_message m = *message;
-	struct guard_peer *p = peer_of(g, m.server_id);
+	struct guard_peer *p = guard_peer_of(g, m.server_id);
 	if (p && p->next && m.append_entries.prev_log_index + 1 > p->next) {
 		complete_later(g, req, cb); /* would lie behind a gap that the cut has left */
 		return 0;
@@ -596,7 +644,7 @@ void log_guard_announce(struct log_guard *g)
 		if (s->id == r->id || s->role == RAFT_SPARE || progress->state != PIPELINE ||
 		    !progress->next_index)
 			continue;
-		struct guard_peer *p = peer_of(g, s->id);
+		struct guard_peer *p = guard_peer_of(g, s->id);
 		raft_index prev = progress->next_index - 1;
 		/* A follower that has not said that the entries are on its disk leaves the word aside:
 		 * libraft there forgets a commit index beyond what is stored. It is told when it says so. */
@@ -640,7 +688,10 @@ static void append_done(struct raft_io_append *inner, int status)
 	req->cb(req, status);
 	open_term(g);
 	deliver_waiting(g);
-	touched(g);
+	deliver_early_acks(g);
+	deliver_transfer(g);
+	guard_election_advance(g, false);
+	guard_touched(g);
 }
 
 static int guarded_append(struct raft_io *io, struct raft_io_append *req, const struct raft_entry entries[],
@@ -714,7 +765,7 @@ static void put_done(struct raft_io_snapshot_put *inner, int status)
 	req->cb(req, status);
 	open_term(g);
 	deliver_waiting(g);
-	touched(g);
+	guard_touched(g);
 }
 
 static int put_now(struct log_guard *g, struct guard_put *p)

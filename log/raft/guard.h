@@ -11,7 +11,7 @@
  * the process, with the exceptions that G8, G11 and the cut mend fields of the core. These are the problems:
  *
  * G1. A leader commits entries of earlier terms by counting replicas, although they can still be overwritten (figure 8
- * of the Raft paper). Workaround: a new leader proposes a barrier and ignores acknowledgements until it is on its own
+ * of the Raft paper). Workaround: a new leader proposes a barrier and holds acknowledgements until it is on its own
  * disk.
  *
  * G2. A follower acknowledges its last stored entry, which may be a deposed leader's. Workaround: it acknowledges only
@@ -45,7 +45,9 @@
  * entries.
  *
  * G13. A follower advances its commit index up to its last stored entry. Workaround: it advances only as far as the
- * request covers. */
+ * request covers.
+ *
+ * The guard also adds what the library lacks: early elections (guard_election.h) and confirmed reads (guard_read.h). */
 #ifndef LOG_GUARD_H
 #define LOG_GUARD_H
 
@@ -78,8 +80,8 @@ struct log_guard_config {
 				   entry); 0: never */
 	size_t in_flight_bytes; /* with more than this on the way to one peer, it gets no entries until sends
 				   complete; 0: no bound */
-	unsigned quiet_msec;	/* votes are refused for so long after a start: a lease that we helped to give
-				   may still run */
+	unsigned quiet_msec;	/* votes are refused for so long after a start, because a leader may exist
+				   that we have not heard yet */
 	unsigned stall_msec; /* once no write has ended for so long, votes and new terms are dropped; 0: never */
 	bool paused;		/* ignore all messages and ticks until log_guard_resume */
 	bool lost_log;		/* follow guard_repair.h until log_guard_rejoin */

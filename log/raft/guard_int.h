@@ -4,6 +4,7 @@
 #define LOG_GUARD_INT_H
 
 #include "log/raft/guard.h"
+#include "log/raft/guard_election.h"
 #include "log/raft/guard_repair.h"
 
 /* A configuration that stands in the log or in the snapshot below it. */
@@ -24,6 +25,9 @@ struct guard_peer {
 	size_t in_flight;
 	raft_index told_commit;
 	raft_index next; /* after a cut: where the core has to go on; 0: nothing was cut */
+	struct raft_append_entries_result early_ack; /* G1: it waits for our barrier; term 0: none */
+	uint64_t confirmed_round;		     /* see guard_read.h */
+	raft_term confirmed_term;
 };
 enum { GUARD_PEERS_MAX = 16 };
 
@@ -58,6 +62,9 @@ struct log_guard {
 	bool has_waiting;
 	bool waits_for_app; /* held for the application, not for our writes */
 
+	struct raft_timeout_now transfer; /* it waits for our writes; term 0: none */
+	raft_time transfer_until;
+
 	/* own snapshot waiting for the application */
 	struct guard_put *put_held;
 
@@ -67,6 +74,8 @@ struct log_guard {
 
 	struct guard_peer peer[GUARD_PEERS_MAX];
 	struct guard_repair repair;
+	struct guard_election election;
+	uint64_t round; /* the latest of guard_read.h */
 };
 
 static inline bool guard_on(const struct log_guard *g, enum log_guard_closure closure)
@@ -75,6 +84,18 @@ static inline bool guard_on(const struct log_guard *g, enum log_guard_closure cl
 }
 
 raft_term guard_term_of(const struct raft *r, raft_index index);
+/* In the core's configuration; -1 if ID is not there. */
+int guard_server_index(const struct raft *r, raft_id id);
+/* The core has emptied its log and writes the snapshot. */
+bool guard_is_installing(const struct raft *r);
+bool guard_is_voter(const struct raft *r, raft_id id);
+/* Makes the entry if there is none. NULL if the table is full. */
+struct guard_peer *guard_peer_of(struct log_guard *g, raft_id id);
+/* Whether a write or an installation is under way, during which the server must not become a candidate (G4). */
+bool guard_is_writing(const struct log_guard *g);
+/* Lets the core act now as it would at the end of its election time-out. */
+void guard_expire_timer(struct log_guard *g);
+void guard_touched(struct log_guard *g);
 
 void guard_conf_copy(const struct raft_configuration *from, struct raft_configuration *to);
 /* Forgets configurations at INDEX and later. */

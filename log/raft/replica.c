@@ -79,16 +79,11 @@ static void fail_proposals(struct log_replica *r)
 		proposal_end(r, queue_get(&r->waiting), MU_ENOTLEADER, 0);
 }
 
-static bool leads(const struct log_replica *r)
-{
-	return r->raft_open && r->phase == REPLICA_RUNNING && log_guard_settled(r->guard);
-}
-
 int log_replica_propose(struct log_replica *r, int64_t time_usec, const struct log_part *parts, size_t count,
 			log_proposed cb, void *arg)
 {
 	struct mu_buf packed MU_CLEANUP(mu_buf_free) = {0};
-	if (!leads(r))
+	if (!log_replica_accepts_proposals(r))
 		return MU_ENOTLEADER;
 	if (r->in_flight_bytes >= LOG_IN_FLIGHT_BYTES ||
 	    r->waiting.count + r->proposed.count >= LOG_IN_FLIGHT_ENTRIES)
@@ -158,11 +153,6 @@ static void submit_batch(struct log_replica *r)
 		queue_put(&r->proposed, p);
 	}
 	log_guard_flush(r->guard);
-}
-
-bool log_replica_accepts_proposals(const struct log_replica *r)
-{
-	return leads(r);
 }
 
 unsigned log_replica_write_wait_msec(const struct log_replica *r)
@@ -346,7 +336,7 @@ static void guard_diverged(void *arg)
 	r->config.hooks.diverged(r->config.arg);
 }
 
-static void guard_touched(void *arg)
+static void guard_changed(void *arg)
 {
 	replica_later(arg);
 }
@@ -372,6 +362,7 @@ static void report_role(struct log_replica *r)
 		return;
 	if (role == LOG_LEADER && r->role != LOG_LEADER)
 		r->stats.elections++;
+	replica_peers_follow_leader(r, leader);
 	r->role = role;
 	r->term = term;
 	r->leader = leader;
@@ -389,11 +380,12 @@ static void run_later(uv_idle_t *idle)
 	log_guard_flush(r->guard);
 	if (raft_state(&r->raft) == RAFT_UNAVAILABLE)
 		replica_fatal(r, "fatal error in the Raft log in %s: %s", r->raft_dir, raft_errmsg(&r->raft));
-	while (leads(r) && r->waiting.first)
+	while (log_replica_accepts_proposals(r) && r->waiting.first)
 		submit_batch(r);
 	if (raft_state(&r->raft) != RAFT_LEADER)
 		fail_proposals(r);
 	report_role(r);
+	replica_reads_settle(r);
 	log_guard_announce(r->guard);
 	if (r->phase == REPLICA_LEAVING && (raft_state(&r->raft) != RAFT_LEADER || !r->transferring))
 		begin_close(r);
@@ -580,7 +572,7 @@ int replica_start(struct log_replica *r, bool found, struct mu_err *err)
 					 .fatal = guard_fatal,
 					 .may_install = may_install,
 					 .may_put = may_put,
-					 .touched = guard_touched,
+					 .touched = guard_changed,
 					 .arg = r};
 	r->guard = log_guard_new(&r->raft, &guard);
 	r->raft_open = true;
@@ -657,6 +649,7 @@ static struct log_replica *replica_new(const struct log_config *config)
 	r->config.listen = r->listen;
 	r->config.name = r->name;
 	r->sends_tail = &r->sends;
+	r->reads_tail = &r->reads;
 	queue_init(&r->waiting);
 	queue_init(&r->proposed);
 	own_address(r);
@@ -794,6 +787,7 @@ static void begin_close(struct log_replica *r)
 	uv_timer_stop(&r->clock);
 	replica_job_end(r, MU_EUNKNOWN);
 	fail_proposals(r);
+	replica_reads_settle(r);
 	replica_calls_fail(r, NULL, MU_ECONNECT);
 	report_role(r);
 	if (r->raft_open) {

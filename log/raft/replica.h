@@ -134,9 +134,11 @@ enum log_role log_replica_role(const struct log_replica *r);
 uint64_t log_replica_leader(const struct log_replica *r); /* id, 0 unknown */
 uint64_t log_replica_pos(const struct log_replica *r);	  /* last delivered by committed */
 const struct mu_hash *log_replica_chain(const struct log_replica *r);
-/* True while a majority has acknowledged this leader within half an election timeout: reads at
- * log_replica_pos are current. */
-bool log_replica_lease(const struct log_replica *r);
+/* Asks a majority whether this replica still leads. CB comes exactly once, at once if no message is needed. With 0,
+ * log_replica_pos covers every entry that any leader had committed before this call; the other code is MU_ENOTLEADER.
+ * A leader that hears no majority steps down within two election time-outs. */
+typedef void (*log_confirmed)(void *arg, int code);
+void log_replica_confirm(struct log_replica *r, log_confirmed cb, void *arg);
 /* A replica knows no members until it is one of them. While a new one copies the log it passes through earlier
  * memberships, which say nothing about the cluster as it is now. */
 size_t log_replica_members(const struct log_replica *r, struct log_member *ret, size_t cap);

@@ -12,6 +12,11 @@ uint64_t replica_now_msec(const struct log_replica *r)
 	return uv_now(r->config.loop);
 }
 
+bool log_replica_accepts_proposals(const struct log_replica *r)
+{
+	return r->raft_open && r->phase == REPLICA_RUNNING && log_guard_settled(r->guard);
+}
+
 void replica_say(struct log_replica *r, const char *format, ...)
 {
 	char text[512];

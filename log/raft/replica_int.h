@@ -1,6 +1,6 @@
 /* log/raft/replica_int.h: shared by the files that make up a replica: replica.c (log, positions, opening,
- * closing), replica_peers.c (connections, pings, lease, messages), replica_found.c (founding),
- * replica_member.c (membership). Nobody else includes it. */
+ * closing), replica_peers.c (connections, messages), replica_read.c (pings, confirmed reads), replica_found.c
+ * (founding), replica_member.c (membership). Nobody else includes it. */
 #ifndef LOG_REPLICA_INT_H
 #define LOG_REPLICA_INT_H
 
@@ -15,7 +15,6 @@
 enum {
 	REPLICA_ADDRESS = 136, /* "ip:port name": what libraft knows as a server's address */
 	REPLICA_PEERS_MAX = 16,
-	REPLICA_PINGS = 64,	    /* pings whose sending time is remembered */
 	REPLICA_POINTER_BYTES = 88, /* see pointer_encode */
 	REPLICA_TRAILING_BYTES = 16 << 20,
 	REPLICA_SIZES = 4096, /* entries whose sizes are remembered, to keep trailing within its bytes */
@@ -28,7 +27,7 @@ enum {
 
 /* Message kinds of our own. */
 enum replica_kind { REPLICA_FOUND = 0xff01, REPLICA_PING = 0xff02, REPLICA_OWN_KINDS = 0xff00 };
-enum replica_flag { REPLICA_ASK = 1, REPLICA_ANSWER = 2 };
+enum replica_flag { REPLICA_ASK = 1, REPLICA_ANSWER = 2, REPLICA_CONFIRMS_READS = 4 };
 
 struct replica_peer {
 	struct replica_peer *next;
@@ -37,9 +36,7 @@ struct replica_peer {
 	char address[64], name[64];
 	struct transport_link *raft, *talk;
 	uint64_t heard_msec, used_msec;
-	/* Pings: when number n was sent, and up to when the peer vouches for our leadership. */
-	uint64_t ping_seq, ping_sent_msec[REPLICA_PINGS], ping_next_msec;
-	uint64_t lease_term, lease_from_msec;
+	bool confirms_reads; /* 0.7.0 trusts a lease instead, which an early election would break */
 	bool avoid_leader;
 	/* Founding: what it answered last. */
 	uint64_t asked_msec, answered_msec, answer_id;
@@ -139,7 +136,9 @@ struct log_replica {
 
 	bool reset_links; /* our identity has changed */
 	uint64_t found_said_msec;
-	uint64_t no_lease_until_msec; /* after a transfer was tried */
+	struct replica_read *reads, **reads_tail; /* they wait for a round, oldest first */
+	uint64_t ping_next_msec;
+	uint64_t last_leader; /* the last one that was known */
 	struct replica_job job;
 	struct raft_transfer transfer;
 	bool transferring;
@@ -178,6 +177,8 @@ const struct raft_server *replica_member(const struct log_replica *r, uint64_t i
 int replica_peers_open(struct log_replica *r, struct mu_err *err);
 void replica_peers_free(struct log_replica *r);
 void replica_peers_tick(struct log_replica *r);
+/* ID is the leader now, or 0. */
+void replica_peers_follow_leader(struct log_replica *r, uint64_t id);
 struct replica_peer *replica_peer_by_id(const struct log_replica *r, uint64_t id);
 struct replica_peer *replica_peer_add(struct log_replica *r, uint64_t id, const char *address,
 				      const char *name);
@@ -189,6 +190,13 @@ int replica_raft_send(struct raft_io *io, struct raft_io_send *req, const struct
 		      raft_io_send_cb cb);
 void replica_sends_done(struct log_replica *r, int status); /* calls libraft back */
 void replica_calls_fail(struct log_replica *r, struct replica_peer *peer, int code);
+
+/* replica_read.c */
+void replica_ping_tick(struct log_replica *r);
+void replica_ping_answer(struct log_replica *r, const struct transport_from *from, uint64_t round);
+void replica_ping_answered(struct log_replica *r, uint64_t from, uint64_t round, struct mu_view bytes);
+/* Calls back the reads that are confirmed, or that cannot be any more. */
+void replica_reads_settle(struct log_replica *r);
 
 /* replica_found.c */
 void replica_found_tick(struct log_replica *r);

@@ -330,7 +330,6 @@ static void transferred(struct raft_transfer *req)
 	raft_id leader = 0;
 	const char *address;
 	r->transferring = false;
-	r->no_lease_until_msec = uv_hrtime() / 1000000 + 2 * r->config.election_msec;
 	replica_later(r);
 	if (r->job.kind != JOB_TRANSFER)
 		return;
@@ -378,7 +377,6 @@ int replica_transfer_begin(struct log_replica *r, uint64_t to)
 	if (rv)
 		return code_of(rv);
 	r->transferring = true;
-	r->no_lease_until_msec = UINT64_MAX;
 	return 0;
 }
 

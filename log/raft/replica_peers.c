@@ -1,30 +1,18 @@
-/* log/raft/replica_peers.c: the other controllers: connections, Raft messages, pings and the lease, applications'
- * messages.
+/* log/raft/replica_peers.c: the other controllers: connections, Raft messages, applications' messages.
  *
  * Raft messages do not use libraft's network layer: it has no proof of identity, no bound on what waits for a
  * slow peer, and one stream for everything. Here each peer has two connections of ours, one for Raft and
- * pings and one for the applications' messages.
- *
- * The lease. The leader pings every voter each heartbeat. The answer says whom the peer follows, in which
- * term, and how long ago it last heard that leader (its age); for at least an election time-out from that
- * moment it neither stands nor votes for another. So it vouches for us from (ping sent - age) on, and we
- * count half of the time-out. A replica that restarts refuses votes for an election time-out (quiet_msec of
- * the guard), lest it forgets that it vouched. Transfer is the one way round this: from its beginning until
- * two election time-outs after it there is no lease. */
+ * pings and one for the applications' messages. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#include "log/os/clock.h"
+#include "log/raft/guard_election.h"
 #include "log/raft/replica_int.h"
 #include "log/raft/rpc.h"
-#include "proto/base/little_endian.h"
-
-enum { FOLLOWER_PING_MSEC = 200, PING_BYTES = 16, PONG_BYTES = 28 };
 
 /* A send of libraft's on its way. */
 struct replica_send {
@@ -243,6 +231,14 @@ static void link_changed(void *arg, struct transport_link *link, bool up)
 	}
 }
 
+static void peer_ended(void *arg, struct transport_link *link)
+{
+	struct log_replica *r = arg;
+	struct replica_peer *p = transport_link_arg(link);
+	if (link == p->raft && p->confirms_reads && r->raft_open && r->phase == REPLICA_RUNNING)
+		log_guard_server_ended(r->guard, p->id);
+}
+
 /* ---- Raft messages ---- */
 
 static void send_ended(void *arg, bool good)
@@ -330,86 +326,6 @@ static void receive_raft(struct log_replica *r, const struct transport_from *fro
 	m.server_id = from->peer.id;
 	m.server_address = composed;
 	log_guard_receive(r->guard, &m);
-}
-
-/* ---- pings ---- */
-
-static void ping(struct replica_peer *p)
-{
-	struct log_replica *r = p->r;
-	uint8_t bytes[PING_BYTES];
-	uint64_t now = replica_now_msec(r);
-	if (!p->raft || !transport_link_peer(p->raft) || now < p->ping_next_msec)
-		return;
-	bool leader = r->raft_open && raft_state(&r->raft) == RAFT_LEADER;
-	p->ping_next_msec = now + (leader ? 0 : FOLLOWER_PING_MSEC);
-	uint64_t number = ++p->ping_seq;
-	p->ping_sent_msec[number % REPLICA_PINGS] = now;
-	mu_put_le64(bytes, r->raft_open ? r->raft.current_term : 0);
-	mu_put_le64(bytes + 8, (uint64_t)clock_wall_usec());
-	transport_link_send(p->raft, REPLICA_PING, REPLICA_ASK, number, (struct mu_view){bytes, sizeof bytes},
-			    NULL, NULL);
-}
-
-static void pong(struct log_replica *r, const struct transport_from *from, uint64_t number)
-{
-	uint8_t bytes[PONG_BYTES];
-	raft_id leader = 0;
-	const char *address;
-	uint64_t age = UINT32_MAX;
-	if (r->raft_open && raft_state(&r->raft) == RAFT_FOLLOWER) {
-		raft_leader(&r->raft, &leader, &address);
-		uv_update_time(r->config.loop);
-		age = replica_now_msec(r) - r->raft.election_timer_start;
-	}
-	mu_put_le64(bytes, r->raft_open ? r->raft.current_term : 0);
-	mu_put_le64(bytes + 8, leader);
-	mu_put_le64(bytes + 16, (uint64_t)clock_wall_usec());
-	for (unsigned i = 0; i < 4; i++)
-		bytes[24 + i] = (uint8_t)((age > UINT32_MAX ? UINT32_MAX : age) >> (8 * i));
-	transport_answer(r->transport, from->connection, REPLICA_PING, REPLICA_ANSWER, number,
-			 (struct mu_view){bytes, sizeof bytes});
-}
-
-static void take_pong(struct replica_peer *p, uint64_t number, struct mu_view bytes)
-{
-	struct log_replica *r = p->r;
-	uint64_t age = 0;
-	if (bytes.len != PONG_BYTES || number > p->ping_seq || p->ping_seq - number >= REPLICA_PINGS)
-		return;
-	uint64_t sent = p->ping_sent_msec[number % REPLICA_PINGS];
-	uint64_t term = mu_get_le64(bytes.data), leader = mu_get_le64(bytes.data + 8);
-	for (unsigned i = 4; i--;)
-		age = age << 8 | bytes.data[24 + i];
-	if (!r->raft_open || raft_state(&r->raft) != RAFT_LEADER || term != r->raft.current_term ||
-	    leader != r->self.id || age > sent)
-		return;
-	if (p->lease_term != term || sent - age > p->lease_from_msec)
-		p->lease_from_msec = sent - age;
-	p->lease_term = term;
-}
-
-bool log_replica_lease(const struct log_replica *r)
-{
-	unsigned voters = 0, vouch = 0;
-	/* The loop's own clock stands still while a callback runs. */
-	uint64_t now = uv_hrtime() / 1000000;
-	if (!r->raft_open || r->phase != REPLICA_RUNNING || !log_guard_settled(r->guard) ||
-	    now < r->no_lease_until_msec)
-		return false;
-	const struct raft_configuration *c = &r->raft.configuration;
-	for (unsigned i = 0; i < c->n; i++) {
-		if (c->servers[i].role != RAFT_VOTER)
-			continue;
-		voters++;
-		const struct replica_peer *p = replica_peer_by_id(r, c->servers[i].id);
-		if (c->servers[i].id == r->self.id)
-			vouch++;
-		else if (p && p->lease_term == r->raft.current_term &&
-			 p->lease_from_msec + r->config.election_msec / 2 > now)
-			vouch++;
-	}
-	return vouch > voters / 2;
 }
 
 /* ---- applications' messages ---- */
@@ -545,14 +461,16 @@ static void received(void *arg, const struct transport_from *from, uint16_t kind
 		return;
 	if (p)
 		p->heard_msec = replica_now_msec(r);
+	if (p && kind == REPLICA_PING && (flags & REPLICA_ASK))
+		p->confirms_reads = flags & REPLICA_CONFIRMS_READS;
 	if (from->peer.purpose == TRANSPORT_TALK)
 		receive_talk(r, from, kind, flags, call, bytes);
 	else if (kind != REPLICA_PING)
 		receive_raft(r, from, kind, bytes);
 	else if (flags & REPLICA_ASK)
-		pong(r, from, call);
-	else if (p)
-		take_pong(p, call, bytes);
+		replica_ping_answer(r, from, call);
+	else
+		replica_ping_answered(r, from->peer.id, call, bytes);
 }
 
 /* ---- upkeep ---- */
@@ -594,8 +512,18 @@ void replica_peers_tick(struct log_replica *r)
 	}
 	follow_configuration(r);
 	time_out_calls(r);
-	for (struct replica_peer *p = r->peers; p; p = p->next)
-		ping(p);
+	replica_ping_tick(r);
+}
+
+/* Requests that were forwarded to a leader that has fallen silent go to its successor without their time-out. */
+void replica_peers_follow_leader(struct log_replica *r, uint64_t id)
+{
+	struct replica_peer *last = replica_peer_by_id(r, r->last_leader);
+	if (!id)
+		return;
+	r->last_leader = id;
+	if (last && last->id != id && !heard_lately(last))
+		replica_calls_fail(r, last, MU_ECONNECT);
 }
 
 static void transport_says(void *arg, const char *sentence)
@@ -612,6 +540,7 @@ int replica_peers_open(struct log_replica *r, struct mu_err *err)
 				     .admit = admit,
 				     .received = received,
 				     .link_changed = link_changed,
+				     .peer_ended = peer_ended,
 				     .say = transport_says,
 				     .arg = r};
 	memcpy(c.key, r->config.cluster_key, sizeof c.key);

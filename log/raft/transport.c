@@ -44,7 +44,8 @@ struct conn {
 	struct transport_link *link; /* NULL: incoming */
 	uint64_t serial, born_msec;
 	enum conn_state state;
-	bool closing, linked;
+	bool closing;
+	bool reconnects; /* its link connects again as soon as it is closed */
 	enum transport_purpose purpose;
 	struct secure_identity peer;
 	struct secure_session session;
@@ -69,6 +70,7 @@ struct transport_link {
 	uint64_t id, retry_msec;
 	enum transport_purpose purpose;
 	void *arg;
+	bool refused; /* the peer's host has refused or reset the last attempt */
 
 	/* For a host name. The last result stays in use while the name service fails. */
 	uv_getaddrinfo_t *lookup; /* in progress */
@@ -102,6 +104,7 @@ struct write {
 };
 
 static void pump(struct conn *c);
+static void link_connect(struct transport_link *link);
 
 static uint64_t now_msec(const struct transport *t)
 {
@@ -161,6 +164,22 @@ static void maybe_closed(struct transport *t)
 	closed(arg);
 }
 
+static bool has_incoming(const struct transport_link *link)
+{
+	for (const struct conn *c = link->t->conns; c; c = c->next)
+		if (!c->link && c->state == CONN_OPEN && c->peer.id == link->id && c->purpose == link->purpose)
+			return true;
+	return false;
+}
+
+/* The end of its incoming connection comes after a peer's last message, which would otherwise revive it. */
+static void report_ended_peers(struct transport *t)
+{
+	for (struct transport_link *link = t->links; link; link = link->next)
+		if (link->refused && !has_incoming(link))
+			t->config.peer_ended(t->config.arg, link);
+}
+
 static void conn_closed(uv_handle_t *handle)
 {
 	struct conn *c = handle->data;
@@ -174,6 +193,10 @@ static void conn_closed(uv_handle_t *handle)
 	free_outgoing(c->queue, false);
 	free(c->body);
 	secure_wipe(&c->session);
+	if (!t->closing && c->link && c->reconnects && !c->link->conn)
+		link_connect(c->link);
+	if (!t->closing)
+		report_ended_peers(t);
 	free(c);
 	maybe_closed(t);
 }
@@ -187,10 +210,19 @@ static void drop(struct conn *c)
 	if (link && link->conn == c) {
 		link->conn = NULL;
 		link->retry_msec = now_msec(c->t) + TRANSPORT_RETRY_MSEC;
+		c->reconnects = c->state == CONN_OPEN && now_msec(c->t) - c->born_msec >= TRANSPORT_RETRY_MSEC;
 		if (c->state == CONN_OPEN && !c->t->closing)
 			c->t->config.link_changed(c->t->config.arg, link, false);
 	}
 	uv_close((uv_handle_t *)&c->tcp, conn_closed);
+}
+
+/* STATUS is libuv's. A process that is ending may still get a connection into its backlog, and then resets it. */
+static void drop_failed(struct conn *c, int status)
+{
+	if (c->link && !c->closing && c->state != CONN_OPEN)
+		c->link->refused = status == UV_ECONNREFUSED || status == UV_ECONNRESET || status == UV_EPIPE;
+	drop(c);
 }
 
 static void refuse(struct conn *c, const char *why)
@@ -210,7 +242,7 @@ static void written(uv_write_t *req, int status)
 	free(w);
 	free_outgoing(ended, status == 0);
 	if (status)
-		drop(c);
+		drop_failed(c, status);
 	else
 		pump(c);
 }
@@ -504,7 +536,7 @@ static void read_done(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 	struct conn *c = stream->data;
 	(void)buf;
 	if (n < 0) {
-		drop(c);
+		drop_failed(c, (int)n);
 		return;
 	}
 	c->in_len += (size_t)n;
@@ -590,7 +622,7 @@ static void connected(uv_connect_t *req, int status)
 	if (c->closing)
 		return;
 	if (status) {
-		drop(c);
+		drop_failed(c, status);
 		return;
 	}
 	tune(c);
@@ -678,6 +710,7 @@ static void link_connect(struct transport_link *link)
 	c->state = CONN_CONNECTING;
 	c->connecting.data = c;
 	link->conn = c;
+	link->refused = false;
 	if (uv_tcp_connect(&c->connecting, &c->tcp, (struct sockaddr *)&to, connected))
 		drop(c);
 }

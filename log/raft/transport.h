@@ -56,6 +56,9 @@ struct transport_config {
 			 uint64_t call, struct mu_view bytes);
 	/* A link was connected and proven, or lost. */
 	void (*link_changed)(void *arg, struct transport_link *link, bool up);
+	/* The address of LINK refuses connections, and its peer has none of that purpose to us: its process has ended,
+	 * unless a firewall pretends so. It may be repeated. */
+	void (*peer_ended)(void *arg, struct transport_link *link);
 	/* One sentence for the diagnostics; may be NULL. */
 	void (*say)(void *arg, const char *sentence);
 	void *arg;

@@ -38,8 +38,10 @@ def in_namespaces(measure):
     return outside
 
 
-def start_site(bench):
+def start_site(bench, build=None):
     c = Cluster(bench, "site", nodes=3, gpus=0, netns=True, start=False)
+    if build:
+        c.c["build"] = build
     disks = inject.state_disks(c)
     local.up(c.c)
     join_network(c)
@@ -74,10 +76,9 @@ def settle(c, leader):
     time.sleep(2)
 
 
-@in_namespaces
-def bench_fault_recovery(bench):
+def measure_recovery(bench, build):
     """The fault always hits c1, the first controller in the configuration."""
-    c, disks, env = start_site(bench)
+    c, disks, env = start_site(bench, build)
     faults = {"stalled disk": disks["c1"].stalled, "cut from its peers": lambda: inject.cut_link(c, "c1", "c2", "c3"),
               "cut from all hosts": lambda: inject.unplugged(c, "c1")}
     cases = [("no fault", contextlib.nullcontext, "c1")]
@@ -92,6 +93,17 @@ def bench_fault_recovery(bench):
         accepted, started, failed = zip(*samples)
         bench.row(what + ": a job runs on all nodes", statistics.median(started), "s", worst=max(started), target=GOAL_SEC,
                   accepted=statistics.median(accepted), failed_requests=sum(failed))
+
+
+@in_namespaces
+def bench_fault_recovery(bench):
+    measure_recovery(bench, None)
+
+
+def bench_fault_baseline(bench):
+    """The same on the previous release. The times are those of time-outs, so the release needs no optimized build."""
+    build = release_build.build()
+    in_namespaces(lambda inner: measure_recovery(inner, build))(bench)
 
 
 def term(c):
@@ -134,7 +146,7 @@ def time_failover(c):
     took = time.monotonic() - began
     c.start(victim)
     c.check_equal(60)
-    time.sleep(0.5)
+    time.sleep(1)
     return took, failed
 
 
@@ -144,9 +156,8 @@ def bench_fault_failover(bench):
     clusters[1].c["build"] = release_build.build()
     for c in clusters:
         local.up(c.c)
-    samples = [[time_failover(c) for c in clusters] for _ in range(bench.sized(5, 20, 100))]
+    samples = [[time_failover(c) for c in clusters] for _ in range(bench.sized(5, 40, 100))]
     (current, failed), (release, release_failed) = (zip(*side) for side in zip(*samples))
-    bench.row("kill -9 of the leader to the next job ID, mean", statistics.mean(current), "s", worst=max(current),
-              release=statistics.mean(release), ratio=statistics.mean(current) / statistics.mean(release),
-              standard_error=((statistics.variance(current) + statistics.variance(release)) / len(samples)) ** 0.5,
-              failed_requests=sum(failed), failed_in_release=sum(release_failed))
+    for what, statistic in (("median", statistics.median), ("worst", max)):
+        bench.row("kill -9 of the leader to the next job ID, " + what, statistic(current), "s", release=statistic(release),
+                  times_shorter=statistic(release) / statistic(current), failed_requests=sum(failed), failed_in_release=sum(release_failed))

@@ -180,7 +180,7 @@ def test_joining_hides_former_members(t):
 
 @test(sizes="ci full", build="plain", prolog=False)
 def test_transfer_to_a_repairing_controller(t):
-    """A transfer suspends the leader's lease, which the repair needs. Repeated attempts must not hold the repair up."""
+    """A transfer suspends confirmed reads, which the repair needs. Repeated attempts must not hold the repair up."""
     c = t.cluster(controllers=3, nodes=1)
     name = next(name for name in c.controllers() if name != c.leader())
     c.stop(name)

@@ -39,20 +39,23 @@ replica_node = executable('replica_node', 'raft/replica_node.c', dependencies: r
 test('log-replica-kills', seeded, args: [files('raft/replica_cluster.py'), replica_node, 'one_alone', 'rows_ahead', 'founding', 'kills'],
   timeout: 1800, is_parallel: false, suite: 'log')
 test('log-replica-members', find_program('raft/replica_cluster.py'),
-  args: [replica_node, 'replaced', 'membership'], timeout: 600, is_parallel: false, suite: 'log')
+  args: [replica_node, 'replaced', 'membership', 'early_election'], timeout: 600, is_parallel: false, suite: 'log')
 test('log-replica-strangers', find_program('raft/replica_cluster.py'),
   args: [replica_node, 'recovery', 'strangers'], timeout: 600, is_parallel: false, suite: 'log')
 test('log-replica-protocol', seeded, args: [executable('test_log_replica_proto', 'raft/replica_proto.c', dependencies: replica_dep)], suite: 'log')
 # A simulated crash abandons a server's memory by design: leaks are no finding there.
 crashes_env = environment({'ASAN_OPTIONS': 'detect_leaks=0'})
 # The guard's judges: random schedules with it, without it (which must fail, and does so by the test's own word), and two by hand.
-fuzz_exe = executable('test_log_fuzz', 'raft/fuzz.c', 'raft/world.c', 'raft/sim_io.c', dependencies: replica_dep)
+fuzz_exe = executable('test_log_fuzz', 'raft/fuzz.c', 'raft/world.c', 'raft/world_reads.c', 'raft/sim_io.c', dependencies: replica_dep)
 test('log-fuzz', seeded, args: [fuzz_exe], timeout: 1800, suite: 'log')
 test('log-fuzz-unguarded-fails', fuzz_exe, args: ['off'], timeout: 1800, suite: ['log', 'slow'])
+test('log-lease-reads-stale', fuzz_exe, args: ['lease'], timeout: 600, suite: 'log')
+test('log-flapping-link', fuzz_exe, args: ['flapping'], timeout: 600, suite: 'log')
+test('log-failover', fuzz_exe, args: ['failover'], timeout: 600, suite: 'log')
 test('log-votes', fuzz_exe, args: ['votes'], env: crashes_env, suite: 'log')
 test('log-figure-8', executable('test_log_fig8', 'raft/fig8.c', dependencies: replica_dep), suite: 'log')
 # The whole: the real State on the real guard, with clients and nodes.
-vopr_exe = executable('test_vopr', 'raft/vopr.c', 'raft/vopr_agents.c', 'raft/world.c', 'raft/sim_io.c', dependencies: [replica_dep, sched_dep])
+vopr_exe = executable('test_vopr', 'raft/vopr.c', 'raft/vopr_agents.c', 'raft/world.c', 'raft/world_reads.c', 'raft/sim_io.c', dependencies: [replica_dep, sched_dep])
 test('vopr', seeded, args: [vopr_exe], env: crashes_env, timeout: 1800, suite: ['log', 'seeds'])
 test('vopr-careless-nodes-fail', vopr_exe, args: ['careless'], env: crashes_env, timeout: 1800, suite: ['log', 'slow'])
 test('ctld post', executable('test_ctld_post', 'ctld/post.c', 'ctld/busy_replica.c', '../../log/ctld/runtime/post.c', '../../log/os/clock.c',

@@ -247,7 +247,7 @@ void ctl_member(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, 0, NULL);
 		return;
 	} else if (!strcmp(verb, "transfer") && named.id && ctl_peer_of(c, id)->repairing) {
-		/* The attempt would suspend the lease, without which the repair cannot end. */
+		/* The attempt would suspend confirmed reads, without which the repair cannot end. */
 		code = mu_fail(&err, MU_ENOTREADY, "%s is repairing its storage; wait for that, or name another controller.",
 			       named.name);
 	} else if (!strcmp(verb, "transfer")) {

@@ -41,6 +41,7 @@
 #include "log/ctld/site/user_names.h"
 #include "log/ctld/view/test_only.h"
 #include "log/ctld/view/workers.h"
+#include "log/ctld/watch/progress.h"
 #include "log/os/diag.h"
 #include "proto/base/alloc.h"
 #include "proto/base/hash.h"
@@ -811,6 +812,26 @@ static bool refuse_join_token(struct ctl *c, struct ctl_req *req)
 	return true;
 }
 
+static void on_confirmed(void *arg, int code)
+{
+	struct forward f = *(struct forward *)arg;
+
+	free(arg);
+	f.req->leader_confirmed = !code;
+	if (code)
+		wait_for_leader(f.ctl, f.req);
+	else
+		ctl_req_dispatch(f.ctl, f.req);
+}
+
+static void confirm_leadership(struct ctl *c, struct ctl_req *req)
+{
+	struct forward *f = mu_malloc(sizeof *f);
+
+	*f = (struct forward){c, req};
+	log_replica_confirm(c->replica, on_confirmed, f);
+}
+
 /* Takes REQ if it comes from a node that has followed another log. */
 static bool divert_other_generation(struct ctl *c, struct ctl_req *req)
 {
@@ -821,6 +842,8 @@ static bool divert_other_generation(struct ctl *c, struct ctl_req *req)
 		ctl_identity_note_resync(c, req, refusal.resync);
 	if (verdict == CTL_GENERATION_ASK_LEADER)
 		forward(c, req);
+	else if (verdict == CTL_GENERATION_CONFIRM)
+		confirm_leadership(c, req);
 	else if (verdict == CTL_GENERATION_REFUSE)
 		ctl_req_answer(c, req, &refusal);
 	return verdict != CTL_GENERATION_SAME;
@@ -895,8 +918,10 @@ void ctl_req_dispatch(struct ctl *c, struct ctl_req *req)
 			ctl_pacing_run(c, req, lead);
 		else
 			wait_for_leader(c, req);
-	} else if (c->leader || req->peer) {
+	} else if (c->leader || (req->peer && c->role != LOG_CANDIDATE)) { /* A new leader is a candidate until it commits. */
 		ctl_pacing_run(c, req, forward);
+	} else if (req->call && ctl_defers_to_peer()) {
+		return_to_sender(c, req, MU_ENOTREADY, "This controller has no leader, but another one has.");
 	} else {
 		wait_for_leader(c, req);
 	}

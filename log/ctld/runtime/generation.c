@@ -101,9 +101,9 @@ void ctl_generation_housekeeping(struct ctl *c)
 		ctl_health_clear(MU_HEALTH_AGENT_AHEAD);
 }
 
-static bool knows_end_of_log(const struct ctl *c)
+static bool leads(const struct ctl *c)
 {
-	return c->role == LOG_LEADER && c->leader_ready && log_replica_lease(c->replica);
+	return c->role == LOG_LEADER && c->leader_ready;
 }
 
 static bool is_other_cluster(const Mu__LogPosition *seen)
@@ -162,15 +162,18 @@ static void advance_if_reverted(struct ctl *c, const char *node, const Mu__LogPo
 	own.alone_from_pos = 0;
 }
 
-static void check_old_agent(const struct ctl *c, const struct ctl_req *req)
+static enum ctl_generation_verdict check_old_agent(const struct ctl *c, const struct ctl_req *req)
 {
 	if (req->request->ask_case != MU__REQUEST__ASK_POLL ||
-	    req->request->poll->base_pos <= sch_pos(c->st) || !knows_end_of_log(c))
-		return;
+	    req->request->poll->base_pos <= sch_pos(c->st) || !leads(c))
+		return CTL_GENERATION_SAME;
+	if (!req->leader_confirmed)
+		return CTL_GENERATION_CONFIRM;
 	own.old_agent_msec = ctl_mono_msec();
 	ctl_health_raise(MU_HEALTH_AGENT_AHEAD,
 			 "node %s starts no jobs, because its agent is too old to follow a restored log",
 			 req->author->node);
+	return CTL_GENERATION_SAME;
 }
 
 static enum ctl_generation_verdict refuse(const char *text, Mu__Reply *ret)
@@ -197,10 +200,8 @@ enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *
 	if (!node || !own.generation)
 		return CTL_GENERATION_SAME;
 	own.witness_until_msec = 0;
-	if (!seen) {
-		check_old_agent(c, req);
-		return CTL_GENERATION_SAME;
-	}
+	if (!seen)
+		return check_old_agent(c, req);
 	bool foreign = is_other_cluster(seen);
 
 	if (!foreign && log_generation_supersedes(seen->generation, own.generation)) {
@@ -214,12 +215,14 @@ enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *
 		advance_if_reverted(c, node, seen);
 	bool differs = foreign || (seen->generation && seen->generation != own.generation);
 
-	if (!differs && (seen->pos <= sch_pos(c->st) || !knows_end_of_log(c)))
+	if (!differs && (seen->pos <= sch_pos(c->st) || !leads(c)))
 		return CTL_GENERATION_SAME;
+	if (leads(c) && !req->leader_confirmed) /* A deposed leader's log ends too early. */
+		return CTL_GENERATION_CONFIRM;
 	if (c->role != LOG_LEADER && c->leader)
 		return CTL_GENERATION_ASK_LEADER;
 	refuse("The node has followed a log that this controller does not have", ret_refusal);
-	if (knows_end_of_log(c)) {
+	if (leads(c)) {
 		ret_refusal->resync = ctl_generation_origin(&req->arena);
 		ret_refusal->resync->has_pos = true;
 		ret_refusal->resync->pos = sch_pos(c->st);

@@ -12,6 +12,7 @@
 enum ctl_generation_verdict {
 	CTL_GENERATION_SAME,
 	CTL_GENERATION_ASK_LEADER, /* only the leader knows where the log ends */
+	CTL_GENERATION_CONFIRM,	   /* this is the leader: check again with ctl_req.leader_confirmed */
 	CTL_GENERATION_REFUSE
 };
 

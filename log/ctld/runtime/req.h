@@ -38,6 +38,7 @@ struct ctl_req {
 	int64_t received_usec; /* monotonic; 0: it is not counted in the traffic statistics */
 	bool seal_in_place;    /* its reply is sealed by the thread that answers it */
 	bool maybe_in_log;     /* proposed at least once: a give-up answer is "unknown" */
+	bool leader_confirmed; /* since it arrived, a majority has confirmed that this controller leads */
 	bool flying;	       /* its id is in ctl.flying */
 	struct ctl_hashed *hashed; /* one for each blob of a submission, in arena */
 	Mu__Event *event;	   /* admitted, its large blobs on their way before it; in arena */

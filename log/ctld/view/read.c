@@ -18,6 +18,7 @@
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
 #include "log/entry/entry.h"
+#include "proto/base/alloc.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
@@ -544,9 +545,9 @@ static void release(struct ctl *c, struct ctl_req *list, uint64_t pos, int64_t a
 
 static void ask_position(struct ctl *c);
 
-static void on_pos(void *arg, int code, struct mu_view bytes)
+/* Ends the question in flight: with the position POS, or with CODE. */
+static void take_position(struct ctl *c, int code, uint64_t pos)
 {
-	struct ctl *c = arg;
 	struct ctl_readers *rs = c->readers;
 	struct ctl_req *list;
 
@@ -555,9 +556,9 @@ static void on_pos(void *arg, int code, struct mu_view bytes)
 	list = rs->asking;
 	rs->asking = NULL;
 	rs->in_flight = false;
-	if (!code && bytes.len == 8) {
+	if (!code) {
 		rs->confirmed = true;
-		release(c, list, mu_get_be64(bytes.data), 0);
+		release(c, list, pos, 0);
 		ask_position(c); /* for those that came meanwhile */
 		return;
 	}
@@ -570,38 +571,66 @@ static void on_pos(void *arg, int code, struct mu_view bytes)
 	}
 }
 
+static void on_pos(void *arg, int code, struct mu_view bytes)
+{
+	if (code || bytes.len != 8)
+		take_position(arg, MU_ENOTLEADER, 0);
+	else
+		take_position(arg, 0, mu_get_be64(bytes.data));
+}
+
+static void on_confirmed(void *arg, int code)
+{
+	struct ctl *c = arg;
+
+	take_position(c, code, sch_pos(c->st));
+}
+
 /* One question is under way at a time, for all that came before it was put. */
 static void ask_position(struct ctl *c)
 {
 	struct ctl_readers *rs = c->readers;
+	bool leads = c->role == LOG_LEADER;
 
-	if (!rs->wanting || rs->in_flight || ctl_id_skip_awaits_holds(c))
+	if (!rs->wanting || rs->in_flight || ctl_id_skip_awaits_holds(c) || (leads ? !c->leader_ready : !c->leader))
 		return;
-	if (c->role == LOG_LEADER && c->leader_ready && log_replica_lease(c->replica)) {
-		struct ctl_req *list = rs->wanting;
+	rs->asking = rs->wanting;
+	rs->wanting = NULL;
+	rs->in_flight = true;
+	if (leads)
+		log_replica_confirm(c->replica, on_confirmed, c);
+	else if (log_replica_call(c->replica, c->leader, CTL_PEER_READPOS, (struct mu_view){NULL, 0}, 1000, on_pos, c))
+		take_position(c, MU_ECONNECT, 0);
+}
 
-		rs->wanting = NULL;
-		rs->confirmed = true;
-		release(c, list, sch_pos(c->st), 0);
-	} else if (c->role != LOG_LEADER && c->leader) {
-		rs->asking = rs->wanting;
-		rs->wanting = NULL;
-		rs->in_flight = true;
-		if (log_replica_call(c->replica, c->leader, CTL_PEER_READPOS, (struct mu_view){NULL, 0}, 1000, on_pos, c))
-			on_pos(c, MU_ECONNECT, (struct mu_view){NULL, 0});
-	}
+/* Another controller's question. */
+struct peer_question {
+	struct ctl *ctl;
+	struct log_reply_to *reply;
+};
+
+static void answer_peer(void *arg, int code)
+{
+	struct peer_question *question = arg;
+	uint8_t pos[8];
+
+	mu_put_be64(pos, sch_pos(question->ctl->st));
+	log_replica_answer(question->ctl->replica, question->reply, (struct mu_view){pos, code ? 0 : sizeof pos});
+	free(question);
 }
 
 void ctl_readpos_from_peer(struct ctl *c, struct log_reply_to *reply)
 {
-	uint8_t pos[8];
-	bool current = c->role == LOG_LEADER && c->leader_ready && log_replica_lease(c->replica);
+	struct peer_question *question = mu_malloc(sizeof *question);
 
-	mu_put_be64(pos, sch_pos(c->st));
-	log_replica_answer(c->replica, reply, (struct mu_view){pos, current ? 8 : 0});
+	*question = (struct peer_question){c, reply};
+	if (c->role == LOG_LEADER && c->leader_ready)
+		log_replica_confirm(c->replica, answer_peer, question);
+	else
+		answer_peer(question, MU_ENOTLEADER);
 }
 
-/* How old State may be for a question that nobody with the lease has answered in WAITED_MSEC: a leader that is known
+/* How old State may be for a question that no confirmed leader has answered in WAITED_MSEC: a leader that is known
  * may not know yet what is committed. Before the first such answer only State's own clock tells. */
 static int64_t age_of_state(const struct ctl *c, int64_t waited_msec)
 {

@@ -21,13 +21,16 @@ static struct received {
 
 void ctl_peer_status_housekeeping(struct ctl *c, ctl_peer_status_fn describe)
 {
-	static int64_t sent_msec;
+	static int64_t sent_msec, slow_until_msec;
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	Mu__PeerStatus status = MU__PEER_STATUS__INIT;
 	Mu__HealthProblem *problems[MU_HEALTH_COUNT];
 	Mu__NodeClocks clocks;
 
+	/* A slow disk stays slow between two of its writes. */
+	if (log_replica_write_wait_msec(c->replica) >= SLOW_WRITE_MSEC)
+		slow_until_msec = ctl_mono_msec() + SLOW_WRITE_MSEC;
 	if (ctl_mono_msec() - sent_msec < SEND_MSEC)
 		return;
 	sent_msec = ctl_mono_msec();
@@ -35,7 +38,7 @@ void ctl_peer_status_housekeeping(struct ctl *c, ctl_peer_status_fn describe)
 	status.n_problem = ctl_health_list(c->opt.name, &arena, problems);
 	status.has_available = status.has_slow_disk = true;
 	status.available = ctl_health_available() && c->leader;
-	status.slow_disk = log_replica_write_wait_msec(c->replica) >= SLOW_WRITE_MSEC;
+	status.slow_disk = ctl_mono_msec() < slow_until_msec;
 	status.has_cluster_usec = atomic_load(&c->time_verified);
 	status.cluster_usec = ctl_now_usec(c);
 	ctl_node_clocks_median(&clocks);

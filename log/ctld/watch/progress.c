@@ -16,6 +16,7 @@ enum {
 	TURN_MAX_MSEC = 500, /* of a longer turn of the loop, the rest is a pause of this process */
 	NO_LEADER_MSEC = 2000,
 	STALL_MSEC = 4000,
+	LONE_STALL_MSEC = 1500,	     /* by then, peers whose disks are slow too have reported that */
 	DATABASE_STALL_MSEC = 15000, /* the projector also writes checkpoints */
 	HAND_OVER_PAUSE_MSEC = 1500
 };
@@ -62,7 +63,37 @@ static void judge_lag(struct ctl *c, bool follows, int64_t turn_msec)
 				 (unsigned long long)(leader_pos - pos));
 }
 
-static void judge(struct ctl *c, int64_t turn_msec)
+static bool peer_writes(const struct ctl *c, uint64_t id)
+{
+	const Mu__PeerStatus *status = ctl_peer_status(c, id);
+
+	return ctl_peer_is_available(c, id) && !(status && status->slow_disk);
+}
+
+/* A controller with a stalled disk cannot vote. */
+static bool others_can_elect(const struct ctl *c, const struct log_member *members, size_t count)
+{
+	unsigned voters = 0, able = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		voters += members[i].voter;
+		able += members[i].voter && peer_writes(c, members[i].id);
+	}
+	return able > voters / 2;
+}
+
+/* A disk is given up sooner if the cluster can do without it. Once given up, it has to finish a write. */
+static bool disk_is_stalled(const struct ctl *c, const struct log_member *members, size_t count)
+{
+	unsigned wait_msec = log_replica_write_wait_msec(c->replica);
+
+	if (wait_msec < LONE_STALL_MSEC)
+		return false;
+	return wait_msec >= STALL_MSEC || ctl_health_is_raised(MU_HEALTH_DISK_STALLED) ||
+	       others_can_elect(c, members, count);
+}
+
+static void judge(struct ctl *c, const struct log_member *members, size_t count, int64_t turn_msec)
 {
 	static struct standstill leaderless, database;
 	bool leads = c->role == LOG_LEADER, member = sch_founded(c->st) && !atomic_load(&c->removed);
@@ -79,7 +110,7 @@ static void judge(struct ctl *c, int64_t turn_msec)
 	set(MU_HEALTH_NO_LEADER, member && no_leader && !daemon_is_starting(), "no leader");
 	set(MU_HEALTH_STATES_DIFFER, c->suspect, "the controllers' states differ");
 	set(MU_HEALTH_DISK_LOW, c->disk_low, "low on disk space");
-	set(MU_HEALTH_DISK_STALLED, log_replica_write_wait_msec(c->replica) >= STALL_MSEC,
+	set(MU_HEALTH_DISK_STALLED, disk_is_stalled(c, members, count),
 	    "its disk is stalled: a write to the Raft log does not finish");
 	set(MU_HEALTH_DATABASE_STALLED,
 	    track(&database, stored_pos, stored_pos < sch_pos(c->st), turn_msec) >= DATABASE_STALL_MSEC,
@@ -96,13 +127,6 @@ int64_t ctl_commit_wait_msec(void)
 	return commits.msec;
 }
 
-static bool peer_writes(const struct ctl *c, uint64_t id)
-{
-	const Mu__PeerStatus *status = ctl_peer_status(c, id);
-
-	return ctl_peer_is_available(c, id) && !(status && status->slow_disk);
-}
-
 bool ctl_peer_can_lead(struct ctl *c, uint64_t id)
 {
 	if (!peer_writes(c, id) || ctl_links_lossy_count(c, id) > ctl_links_lossy_count(c, c->replica_id))
@@ -110,18 +134,6 @@ bool ctl_peer_can_lead(struct ctl *c, uint64_t id)
 	const struct ctl_peer *peer = ctl_peer_of(c, id);
 
 	return peer->level && !peer->repairing && !peer->disk_low && ctl_peer_clock_good(c, peer);
-}
-
-/* A controller with a stalled disk cannot vote. */
-static bool others_can_elect(const struct ctl *c, const struct log_member *members, size_t count)
-{
-	unsigned voters = 0, able = 0;
-
-	for (size_t i = 0; i < count; i++) {
-		voters += members[i].voter;
-		able += members[i].voter && peer_writes(c, members[i].id);
-	}
-	return able > voters / 2;
 }
 
 /* The successor is always better off, so the leadership does not go back and forth. */
@@ -178,7 +190,7 @@ void ctl_progress_housekeeping(struct ctl *c)
 
 	last_msec += turn_msec;
 	ctl_health_core_runs();
-	judge(c, turn_msec < TURN_MAX_MSEC ? turn_msec : TURN_MAX_MSEC);
+	judge(c, members, count, turn_msec < TURN_MAX_MSEC ? turn_msec : TURN_MAX_MSEC);
 	for (size_t i = 0; i < count; i++)
 		served |= ctl_peer_is_available(c, members[i].id);
 	atomic_store(&has_peers, count > 1);
@@ -189,6 +201,11 @@ void ctl_progress_housekeeping(struct ctl *c)
 bool ctl_sends_agents_away(void)
 {
 	return atomic_load(&has_peers) && !ctl_health_available();
+}
+
+bool ctl_defers_to_peer(void)
+{
+	return atomic_load(&peer_serves) && !ctl_health_available();
 }
 
 static bool is_for_another(const Mu__Request *request)

@@ -13,6 +13,8 @@ bool ctl_peer_can_lead(struct ctl *c, uint64_t id);
 
 /* Whether agents should poll another controller. Any thread. */
 bool ctl_sends_agents_away(void);
+/* Whether this controller does not serve, and another one does. Any thread. */
+bool ctl_defers_to_peer(void);
 /* If another controller should serve REQ, which has just arrived, answers it so and returns true. Any thread. */
 bool ctl_send_away(struct ctl *c, struct ctl_req *req);
 

@@ -3,7 +3,11 @@
  * fuzz                          the areas below, seeds by tests/sizes or COUNT, from
  * SEED fuzz off                      the same without the guard: must fail (that proves the suite) fuzz one
  * SEED AREAS FOUNDERS CLOSURES [TRACE]   tells the story of one seed fuzz votes [CLOSURES]         does a
- * server that hands leadership over vote twice in a term? */
+ * server that hands leadership over vote twice in a term?
+ * fuzz short       COUNT worlds of 10 seconds with resets, one-way cuts, pauses and reads
+ * fuzz lease       a read lease is safe without early elections, and must serve a stale read with them
+ * fuzz flapping    an hour with a flapping link to one follower has no election
+ * fuzz failover    after a leader's end, commits go on within half an election time-out */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,6 +88,8 @@ static const struct world_app counter = {.open = counter_open,
 
 /* ---- areas ---- */
 
+enum { FAILOVER = WORLD_RESETS | WORLD_PAUSES | WORLD_READS };
+
 static const struct {
 	unsigned areas, founders, share; /* SHARE of a hundred of the seeds */
 	bool one_down;
@@ -97,6 +103,10 @@ static const struct {
     {511, 5, 10, false},
     {(511 & ~WORLD_MEMBERS) | WORLD_LOST_LOG, 3, 15, false},
     {(511 & ~WORLD_MEMBERS) | WORLD_LOST_LOG, 5, 5, false},
+    {WORLD_CUTS | WORLD_CRASHES | FAILOVER, 3, 20, false},
+    {511 | FAILOVER, 3, 20, false},
+    {511 | FAILOVER, 5, 10, false},
+    {(511 & ~WORLD_MEMBERS) | WORLD_LOST_LOG | FAILOVER, 3, 10, false},
 };
 
 static unsigned run_table(unsigned closures, uint64_t first, unsigned seeds, unsigned *unsafe)
@@ -113,6 +123,50 @@ static unsigned run_table(unsigned closures, uint64_t first, unsigned seeds, uns
 		failed += world_run_many(&s, first, share ? share : 1, unsafe);
 	}
 	return failed;
+}
+
+/* ---- failover ---- */
+
+static int check_lease(uint64_t first)
+{
+	enum { SEEDS = 40 };
+	struct world_setup s = {.areas = WORLD_CUTS | WORLD_READS,
+				.founders = 3,
+				.closures = LOG_GUARD_ALL,
+				.wild_msec = 60000,
+				.lease = true,
+				.app = &counter};
+	unsigned unsafe = 0, failed = world_run_many(&s, first, SEEDS, NULL);
+	s.areas |= WORLD_RESETS;
+	world_run_many(&s, first, SEEDS, &unsafe);
+	s.lease = false;
+	failed += world_run_many(&s, first, SEEDS, NULL);
+	return failed || !unsafe;
+}
+
+static unsigned run_script(enum world_script script, unsigned founders, unsigned msec, uint64_t first, unsigned seeds)
+{
+	struct world_setup s = {.areas = WORLD_RESETS | WORLD_READS,
+				.founders = founders,
+				.closures = LOG_GUARD_ALL,
+				.wild_msec = msec,
+				.script = script,
+				.app = &counter};
+	return world_run_many(&s, first, seeds, NULL);
+}
+
+/* Short worlds with every fault, for runs of many seeds. */
+static unsigned run_short(uint64_t first, unsigned seeds)
+{
+	struct world_setup s = {.areas = 511 | FAILOVER,
+				.founders = 3,
+				.closures = LOG_GUARD_ALL,
+				.wild_msec = 10000,
+				.pace_msec = 25,
+				.app = &counter};
+	unsigned failed = world_run_many(&s, first, seeds / 2, NULL);
+	s.areas = WORLD_CUTS | WORLD_CRASHES | FAILOVER;
+	return failed + world_run_many(&s, first, seeds - seeds / 2, NULL);
 }
 
 /* ---- one voter, two votes ---- */
@@ -235,6 +289,14 @@ int main(int argc, char **argv)
 		/* With the guard one vote; without G7 two, else this test shows nothing. */
 		return two_votes(LOG_GUARD_ALL) != 0 || two_votes(LOG_GUARD_ALL & ~(unsigned)LOG_G7) != 1;
 	}
+	if (argc > 1 && !strcmp(argv[1], "short"))
+		return run_short(first, seeds) != 0;
+	if (argc > 1 && !strcmp(argv[1], "lease"))
+		return check_lease(first);
+	if (argc > 1 && !strcmp(argv[1], "flapping"))
+		return run_script(WORLD_FLAPPING, 3, 600000, first, 6) + run_script(WORLD_FLAPPING, 5, 60000, first, 6) != 0;
+	if (argc > 1 && !strcmp(argv[1], "failover"))
+		return run_script(WORLD_LEADER_KILLS, 3, 60000, first, seeds) != 0;
 	if (argc > 1 && !strcmp(argv[1], "off")) {
 		/* Fewer may meet nothing. */
 		unsigned unsafe = 0, failed = run_table(0, first, seeds < 200 ? 200 : seeds, &unsafe);

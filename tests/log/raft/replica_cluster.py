@@ -437,8 +437,26 @@ def strangers():
         c.put(100)
 
 
+def early_election():
+    """The election time-out is longer than the test's patience, so only the end of the process can cause the election."""
+    with Cluster("abc") as c:
+        c.put(50)
+        first = c.leader()
+        # Each restart keeps a majority, and the last leader has the long time-out too.
+        for n in [n for n in c.nodes if n is not first] + [first]:
+            n.kill()
+            n.start(env={"ELECTION_MSEC": str(4000 * PATIENCE)})
+            c.check()
+        for _ in range(3):
+            victim = c.leader()
+            victim.kill()
+            c.put(50, c.leader(but=victim))
+            victim.start(env={"ELECTION_MSEC": str(4000 * PATIENCE)})
+            c.check()
+
+
 def founding():
-    """Founders that start late, one that dies in between, one whose file differs, and leases."""
+    """Founders that start late, one that dies in between, one whose file differs, and confirmed reads."""
     c = Cluster(["a", "b", "c"])
     try:
         a, b, d = c.nodes
@@ -458,11 +476,13 @@ def founding():
         c.put(200)
         c.check()
         lead = c.leader()
-        wait("a lease", lambda: lead.status()["lease"] == "1")
+        wait("a confirmed read", lambda: lead.ask("confirm", ("ok confirm", "no confirm")).startswith("ok"))
         rest = [n for n in c.nodes if n is not lead]
         for n in rest:
             n.proc.send_signal(signal.SIGSTOP)
-        wait("the lease ends without a majority", lambda: lead.status()["lease"] == "0")
+            os.waitid(os.P_PID, n.proc.pid, os.WSTOPPED)
+        if lead.ask("confirm", ("ok confirm", "no confirm")).startswith("ok"):
+            raise Fail("a read was confirmed without a majority")
         for n in rest:
             n.proc.send_signal(signal.SIGCONT)
         c.put(200)
@@ -475,7 +495,7 @@ def founding():
         c.__exit__(None, None, None)
 
 
-ALL = [one_alone, rows_ahead, kills, replaced, membership, recovery, strangers, founding]
+ALL = [one_alone, rows_ahead, kills, replaced, membership, recovery, strangers, early_election, founding]
 wanted = sys.argv[2:]
 for scenario in ALL:
     if wanted and scenario.__name__ not in wanted:

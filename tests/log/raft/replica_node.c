@@ -267,9 +267,9 @@ static void status(void)
 	mu_hash_print(log_replica_chain(n.r), hex);
 	log_replica_stats(n.r, &s, false);
 	printf("status id %" PRIu64 " pos %" PRIu64 " chain %s role %d leader %" PRIu64
-	       " lease %d installs %" PRIu64 " snapshots %" PRIu64 " stall %" PRIu64 " members",
+	       " installs %" PRIu64 " snapshots %" PRIu64 " stall %" PRIu64 " members",
 	       log_replica_id(n.r), log_replica_pos(n.r), hex, log_replica_role(n.r), log_replica_leader(n.r),
-	       log_replica_lease(n.r), s.installs, s.snapshots, s.loop_stall_usec_max);
+	       s.installs, s.snapshots, s.loop_stall_usec_max);
 	for (size_t i = 0; i < count; i++)
 		printf(" %s:%" PRIu64 ":%s", m[i].name, m[i].id, m[i].voter ? "voter" : "spare");
 	putchar('\n');
@@ -331,6 +331,14 @@ static void dump(const char *path)
 	say("ok dump");
 }
 
+static void confirmed(void *arg, int code)
+{
+	if (code)
+		say("no confirm %s", mu_errname(code));
+	else
+		say("ok confirm");
+}
+
 static void command(char *line)
 {
 	char word[32] = "", a[256] = "", b[256] = "";
@@ -345,6 +353,8 @@ static void command(char *line)
 		n.todo = 0;
 	} else if (!strcmp(word, "status")) {
 		status();
+	} else if (!strcmp(word, "confirm")) {
+		log_replica_confirm(n.r, confirmed, NULL);
 	} else if (!strcmp(word, "dump")) {
 		dump(a);
 	} else if (!strcmp(word, "ask")) {

@@ -22,7 +22,9 @@ struct sim_message {
 	struct raft_message m;
 	struct sim_entry *entry;
 	struct sim_snapshot *snapshot;
-	unsigned from, to, to_incarnation;
+	unsigned from, to, to_incarnation, resets;
+	void (*fn)(void *arg); /* of sim_send */
+	void *arg;
 };
 
 enum sim_event_kind { EV_TICK, EV_DISK, EV_SENT, EV_MESSAGE, EV_GET, EV_SNAPSHOT, EV_WORK, EV_CALL };
@@ -64,18 +66,23 @@ static bool before(const struct sim_event *a, const struct sim_event *b)
 	return a->at < b->at || (a->at == b->at && a->born < b->born);
 }
 
-static void put(struct sim *w, struct sim_event e)
+static void insert(struct sim *w, struct sim_event e)
 {
 	if (w->events == w->event_cap) {
 		w->event_cap = w->event_cap ? 2 * w->event_cap : 256;
 		w->event = must(realloc(w->event, w->event_cap * sizeof *w->event));
 	}
-	e.born = ++w->born;
-	e.incarnation = w->server[e.server].incarnation;
 	size_t i = w->events++;
 	for (; i && before(&e, &w->event[(i - 1) / 2]); i = (i - 1) / 2)
 		w->event[i] = w->event[(i - 1) / 2];
 	w->event[i] = e;
+}
+
+static void put(struct sim *w, struct sim_event e)
+{
+	e.born = ++w->born;
+	e.incarnation = w->server[e.server].incarnation;
+	insert(w, e);
 }
 
 static void put_in(struct sim_server *s, raft_time delay, enum sim_event_kind kind, void *what, int status)
@@ -448,7 +455,8 @@ static void post(struct sim *w, struct sim_message *x)
 {
 	raft_time at = w->now + 1 + sim_random(w, 2 * w->server[x->from].net_msec);
 	raft_time *free_at = &w->link_free[x->from][x->to];
-	if (sim_random(w, 1000) < 4)
+	x->resets = w->resets[x->from][x->to];
+	if (!w->punctual && sim_random(w, 1000) < 4)
 		at += sim_random(w, 3000);
 	if (!w->reorder || sim_random(w, 4)) {
 		if (at <= *free_at)
@@ -456,6 +464,14 @@ static void post(struct sim *w, struct sim_message *x)
 		*free_at = at;
 	}
 	put(w, (struct sim_event){.at = at, .kind = EV_MESSAGE, .server = x->to, .what = x});
+}
+
+void sim_send(struct sim *w, unsigned from, unsigned to, void (*fn)(void *arg), void *arg)
+{
+	struct sim_message x = {
+	    .from = from, .to = to, .to_incarnation = w->server[to].incarnation, .fn = fn, .arg = arg};
+	if (!w->cut[from][to] && w->server[to].up && sim_random(w, 1000) >= w->loss_1000)
+		post(w, copy(&x, sizeof x));
 }
 
 static int io_send(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m,
@@ -523,6 +539,12 @@ static int deliver(struct sim *w, struct sim_message *x)
 	struct raft_message m = x->m;
 	if (!s->up || w->cut[x->from][x->to] || (!w->reorder && x->to_incarnation != s->incarnation))
 		return -1;
+	if (x->resets != w->resets[x->from][x->to] || (x->fn && x->to_incarnation != s->incarnation))
+		return -1;
+	if (x->fn) {
+		x->fn(x->arg);
+		return (int)s->number;
+	}
 	m.server_id = x->from + 1;
 	m.server_address = w->server[x->from].address;
 	if (m.type == RAFT_IO_APPEND_ENTRIES)
@@ -613,6 +635,11 @@ int sim_step(struct sim *w, raft_time until)
 	struct sim_event e = get(w);
 	struct sim_server *s = &w->server[e.server];
 	w->now = e.at;
+	if (s->up && w->now < s->paused_until && (e.kind == EV_MESSAGE || e.incarnation == s->incarnation)) {
+		e.at = s->paused_until;
+		insert(w, e); /* with its old birth, so that a link keeps its order */
+		return -1;
+	}
 	if (e.kind == EV_MESSAGE)
 		return deliver(w, e.what);
 	if (!s->up || e.incarnation != s->incarnation)
@@ -680,6 +707,7 @@ void sim_crash(struct sim *w, unsigned number)
 		s->disk.snapshot = o->snapshot;
 	s->queue = NULL;
 	s->up = false;
+	s->paused_until = 0;
 	s->disk_broken = false;
 	s->incarnation++;
 	s->down_since = w->now;

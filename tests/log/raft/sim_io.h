@@ -5,7 +5,8 @@
  * One disk queue per server works in order (append, truncate, install) with random delays; an append counts
  * as durable when it completes, but a crash may leave a random prefix of the queue done all the same; terms
  * and votes are durable at once. Links have delay, loss and cuts by direction, deliver in order, or (reorder)
- * let messages overtake and repeat, as when connections are replaced. Nothing here is random but by the seed,
+ * let messages overtake and repeat, as when connections are replaced. A reset loses what is on its way on one
+ * link. A paused process handles its events when the pause is over. Nothing here is random but by the seed,
  * so a seed is a bug report. Knows libraft's I/O interface only, none of its core, so that it can judge any
  * core. */
 #ifndef TESTS_LOG_SIM_IO_H
@@ -67,6 +68,7 @@ struct sim_server {
 	/* Set by the test at any time. */
 	unsigned disk_msec, net_msec; /* mean delays */
 	unsigned fail_1000;	      /* of a thousand writes, so many fail */
+	raft_time paused_until;
 };
 
 struct sim {
@@ -75,9 +77,11 @@ struct sim {
 	raft_time now;
 	struct mu_seed seed;
 	bool reorder;
+	bool punctual; /* no message is held up for seconds */
 	unsigned loss_1000, repeat_1000;
 	bool cut[SIM_MAX][SIM_MAX]; /* from, to */
 	raft_time link_free[SIM_MAX][SIM_MAX];
+	unsigned resets[SIM_MAX][SIM_MAX]; /* raise it to reset the link's connection */
 	bool log_hole; /* an append came that does not follow the log on disk: the core and the disk are apart
 			*/
 	int trace;     /* 2: every message */
@@ -95,6 +99,8 @@ struct raft_io *sim_start(struct sim *w, unsigned number);
 void sim_crash(struct sim *w, unsigned number);
 /* Calls FN(ARG) after DELAY msec, unless the process of server NUMBER has ended by then. */
 void sim_after(struct sim *w, unsigned number, raft_time delay, void (*fn)(void *arg), void *arg);
+/* Sends something else than a Raft message over a link: FN(ARG) is called at TO unless the link loses it. */
+void sim_send(struct sim *w, unsigned from, unsigned to, void (*fn)(void *arg), void *arg);
 /* Does the next event, if it comes before or at UNTIL. Returns the server that it concerned, -1 for none of
  * interest, or -2 when there is none before UNTIL; the clock then stands at UNTIL. */
 int sim_step(struct sim *w, raft_time until);

@@ -11,7 +11,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "log/raft/guard_election.h"
 #include "tests/log/raft/world.h"
+#include "tests/log/raft/world_reads.h"
 
 enum {
 	HISTORY_MAX = 200000,
@@ -21,7 +23,9 @@ enum {
 	HEARTBEAT_MSEC = 50,
 	CHECKPOINTS = 8,
 	POINTER_BYTES = 80,
-	LAG = 60
+	LAG = 60,
+	SETTLE_MSEC = 5000,
+	PAUSE_MSEC = 3000
 };
 
 /* Rows durable on a server's disk, beside its log. */
@@ -52,6 +56,15 @@ struct world {
 	struct sim sim;
 	const struct world_setup *setup;
 	struct replica replica[SIM_MAX];
+	struct world_reader reader[SIM_MAX];
+	struct end_report {
+		struct replica *at;
+		raft_id of;
+	} end_report[SIM_MAX][SIM_MAX];
+	uint64_t last_pos; /* applied anywhere */
+	unsigned reads;
+	raft_term script_term; /* of the leader that the script expects to stay, or has killed */
+	raft_time killed_at;   /* 0: commits have gone on since */
 	bool healed;
 	struct replica *lost; /* the one that has lost its log and not rejoined */
 	uint64_t rejoin_pos;  /* what it must reach; 0: not known yet */
@@ -200,6 +213,8 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
 		w->last_applied = index;
 	log_chain_next(&x->chain, &entry);
 	x->pos++;
+	if (x->pos > w->last_pos)
+		w->last_pos = x->pos;
 	w->setup->app->apply(x->st, x->pos, &entry);
 	judge_position(x);
 	return 0;
@@ -368,7 +383,7 @@ static void start(struct world *w, unsigned i, const struct raft_configuration *
 	raft_init(x->raft, io, &x->fsm, i + 1, w->sim.server[i].address);
 	raft_set_election_timeout(x->raft, ELECTION_MSEC);
 	raft_set_heartbeat_timeout(x->raft, HEARTBEAT_MSEC);
-	raft_set_pre_vote(x->raft, s->seed & 1);
+	raft_set_pre_vote(x->raft, (s->seed & 1) || (s->areas & WORLD_RESETS) || s->lease);
 	raft_set_install_snapshot_timeout(x->raft, 3000);
 	raft_set_snapshot_threshold(x->raft, snapshots ? 10 + sim_random(&w->sim, 30) : 1000000);
 	raft_set_snapshot_trailing(x->raft, snapshots ? 1 + sim_random(&w->sim, 10) : 1000000);
@@ -387,6 +402,8 @@ static void start(struct world *w, unsigned i, const struct raft_configuration *
 					 .may_put = may_put,
 					 .arg = x};
 	x->guard = log_guard_new(x->raft, &guard);
+	w->reader[i] = (struct world_reader){
+	    .sim = &w->sim, .number = i, .all = w->reader, .raft = x->raft, .guard = x->guard, .lease = s->lease};
 	if (founding)
 		raft_bootstrap(x->raft, founding);
 	int rv = raft_start(x->raft);
@@ -395,12 +412,36 @@ static void start(struct world *w, unsigned i, const struct raft_configuration *
 	log_guard_started(x->guard);
 }
 
+static void take_end_report(void *arg)
+{
+	const struct end_report *report = arg;
+	log_guard_server_ended(report->at->guard, report->of);
+}
+
+/* The transport at TO reports the end of FROM, after that one's last message. */
+static void report_end(struct world *w, unsigned from, unsigned to)
+{
+	w->end_report[from][to] = (struct end_report){&w->replica[to], from + 1};
+	sim_send(&w->sim, from, to, take_end_report, &w->end_report[from][to]);
+}
+
+/* As a firewall can do it: the reset passes for the end of FROM, which lives on. */
+static void reset(struct world *w, unsigned from, unsigned to)
+{
+	w->sim.resets[from][to]++;
+	w->end_report[from][to] = (struct end_report){&w->replica[to], from + 1};
+	if (w->sim.server[to].up)
+		sim_after(&w->sim, to, sim_random(&w->sim, 5), take_end_report, &w->end_report[from][to]);
+}
+
 static void crash(struct world *w, unsigned i)
 {
 	struct replica *x = &w->replica[i];
 	world_say(w, "s%u crashes (term %llu, last %llu, commit %llu)", i, x->raft->current_term,
 		  raft_last_index(x->raft), x->raft->commit_index);
 	sim_crash(&w->sim, i);
+	for (unsigned j = 0; j < w->sim.count && (w->setup->areas & WORLD_RESETS); j++)
+		report_end(w, i, j);
 	/* The core's memory is left to the end of the test's process: it cannot be taken down in the middle
 	 * of anything. */
 	w->setup->app->close(x->st);
@@ -447,6 +488,17 @@ static void try_rejoin(struct world *w, struct replica *x)
 	}
 }
 
+static void judge_reads(struct world *w, const struct replica *x)
+{
+	uint64_t least_pos;
+	while (world_read_take(&w->reader[x->number], &least_pos)) {
+		if (x->pos < least_pos)
+			verdict(w, WORLD_STALE_READ, "server %u reads position %" PRIu64 " after %" PRIu64 " was applied",
+				x->number, x->pos, least_pos);
+		w->reads++;
+	}
+}
+
 static void look(struct world *w, unsigned i)
 {
 	struct replica *x = &w->replica[i];
@@ -473,6 +525,7 @@ static void look(struct world *w, unsigned i)
 	if (x->was_leader && !leads && w->setup->app->deposed)
 		w->setup->app->deposed(x->st);
 	x->was_leader = leads;
+	judge_reads(w, x);
 	if (leads && w->setup->closures)
 		log_guard_announce(x->guard);
 }
@@ -492,6 +545,7 @@ static void applied(struct raft_apply *req, int status, void *result)
 		verdict(w, WORLD_DIVERGED, "the entry acknowledged at index %llu is not the one applied",
 			index);
 	w->acknowledged++;
+	w->killed_at = 0;
 }
 
 static void propose(struct world *w, struct replica *x)
@@ -582,13 +636,45 @@ static void isolate(struct world *w, unsigned i, bool cut)
 		w->sim.cut[i][j] = w->sim.cut[j][i] = cut;
 }
 
+static bool is_paused(const struct world *w, unsigned i)
+{
+	return w->sim.now < w->sim.server[i].paused_until;
+}
+
+static void reset_or_pause(struct world *w)
+{
+	struct sim *sim = &w->sim;
+	const struct replica *l = leader(w);
+	unsigned i = l && sim_random(sim, 2) ? l->number : sim_random(sim, sim->count);
+	unsigned what = sim_random(sim, 6);
+	if (what == 0 && (w->setup->areas & WORLD_PAUSES) && sim->server[i].up && !is_paused(w, i)) {
+		sim->server[i].paused_until = sim->now + sim_random(sim, PAUSE_MSEC);
+		world_say(w, "s%u is paused until %llu", i, sim->server[i].paused_until);
+	}
+	if (what == 0 || !(w->setup->areas & WORLD_RESETS))
+		return;
+	if (what > 2) {
+		reset(w, i, sim_random(sim, sim->count));
+		return;
+	}
+	world_say(w, "s%u loses its connections%s", i, what == 1 ? ", and is cut off" : "");
+	for (unsigned j = 0; j < sim->count; j++)
+		reset(w, i, j);
+	if (what == 1)
+		isolate(w, i, true);
+}
+
 /* One act of malice or mercy; what its area is not asked for is left out. */
 static void chaos(struct world *w)
 {
 	struct sim *sim = &w->sim;
 	unsigned areas = w->setup->areas, i = sim_random(sim, sim->count), j = sim_random(sim, sim->count);
 	struct sim_server *s = &sim->server[i];
-	bool leads = s->up && w->replica[i].raft->state == RAFT_LEADER;
+	bool leads = s->up && !is_paused(w, i) && w->replica[i].raft->state == RAFT_LEADER;
+	if ((areas & (WORLD_RESETS | WORLD_PAUSES)) && sim_random(sim, 5) == 0) {
+		reset_or_pause(w);
+		return;
+	}
 	switch (sim_random(sim, 24)) {
 	case 0:
 	case 1:
@@ -664,6 +750,56 @@ static void chaos(struct world *w)
 	}
 }
 
+static void flap(struct world *w)
+{
+	const struct replica *l = leader(w);
+	if (l && !w->script_term)
+		w->script_term = l->raft->current_term;
+	if (!l || l->raft->current_term != w->script_term)
+		verdict(w, WORLD_NEEDLESS_ELECTION, "the leader of term %llu was deposed", w->script_term);
+	unsigned a = l->number, b = (a + 1) % w->sim.count;
+	w->sim.cut[a][b] = sim_random(&w->sim, 2);
+	w->sim.cut[b][a] = sim_random(&w->sim, 2);
+	if (sim_random(&w->sim, 2)) {
+		reset(w, a, b);
+		reset(w, b, a);
+	}
+}
+
+static void kill_leader(struct world *w)
+{
+	struct replica *l = leader(w);
+	if (w->killed_at)
+		verdict(w, WORLD_SLOW_ELECTION, "no commit since the leader was killed at %llu", w->killed_at);
+	if (!l)
+		verdict(w, WORLD_NEEDLESS_ELECTION, "there is no leader");
+	if (w->script_term) { /* The last victim returns and catches up. */
+		w->script_term = 0;
+		w->next_chaos = w->sim.now + SETTLE_MSEC + sim_random(&w->sim, ELECTION_MSEC);
+		return;
+	}
+	w->script_term = l->raft->current_term;
+	w->killed_at = w->sim.now;
+	w->next_chaos = w->sim.now + ELECTION_MSEC / 2;
+	crash(w, l->number);
+}
+
+static void play_script(struct world *w)
+{
+	w->next_chaos = w->sim.now + 1 + sim_random(&w->sim, w->pace);
+	switch (w->setup->script) {
+	case WORLD_CHAOS:
+		chaos(w);
+		break;
+	case WORLD_FLAPPING:
+		flap(w);
+		break;
+	case WORLD_LEADER_KILLS:
+		kill_leader(w);
+		break;
+	}
+}
+
 /* ---- time ---- */
 
 static void supervise(struct world *w)
@@ -682,7 +818,9 @@ static void act(struct world *w)
 		return;
 	w->next_proposal = w->sim.now + 1 + sim_random(&w->sim, 2 * app->propose_msec);
 	for (unsigned i = 0; i < w->sim.count; i++)
-		if (w->sim.server[i].up && w->replica[i].raft->state == RAFT_LEADER) {
+		if (w->sim.server[i].up && !is_paused(w, i) && w->replica[i].raft->state == RAFT_LEADER) {
+			if (w->setup->areas & WORLD_READS)
+				world_read_begin(&w->reader[i], w->last_pos);
 			propose(w, &w->replica[i]);
 			look(w, i);
 		}
@@ -698,10 +836,8 @@ static void run_until(struct world *w, raft_time until)
 		if (i >= 0)
 			look(w, (unsigned)i);
 		supervise(w);
-		if (!w->healed && w->sim.now >= w->next_chaos) {
-			w->next_chaos = w->sim.now + 1 + sim_random(&w->sim, w->pace);
-			chaos(w);
-		}
+		if (!w->healed && w->sim.now >= w->next_chaos)
+			play_script(w);
 		act(w);
 		if (app->step)
 			app->step(w->setup->arg, world_usec(w));
@@ -722,6 +858,8 @@ static void begin(struct world *w)
 	w->sim.repeat_1000 = w->sim.reorder ? 30 : 0;
 	w->pace = (s->pace_msec ? s->pace_msec : 100u) << sim_random(&w->sim, 5);
 	w->dead = -1;
+	w->sim.punctual = s->script != WORLD_CHAOS;
+	w->next_chaos = s->script == WORLD_CHAOS ? 0 : SETTLE_MSEC;
 	raft_configuration_init(&c);
 	for (unsigned i = 0; i < w->sim.count; i++) {
 		w->replica[i].w = w;
@@ -772,13 +910,14 @@ static bool members_level(struct world *w, const struct replica *l)
 static void live(struct world *w)
 {
 	const struct world_app *app = w->setup->app;
-	unsigned before = w->acknowledged, unavailable = w->unavailable;
+	unsigned before = w->acknowledged, unavailable = w->unavailable, reads = w->reads;
 	raft_time end = w->sim.now + HEAL_MSEC;
 	struct replica *l = NULL;
 	while (w->sim.now < end) {
 		run_until(w, w->sim.now + 2000);
 		l = leader(w);
-		if (l && w->acknowledged > before + 5 && members_level(w, l) &&
+		bool serves_reads = !(w->setup->areas & WORLD_READS) || w->reads > reads;
+		if (l && w->acknowledged > before + 5 && serves_reads && members_level(w, l) &&
 		    (!app->progressed || app->progressed(w->setup->arg)))
 			return;
 	}
@@ -818,7 +957,8 @@ enum world_result world_run(const struct world_setup *setup, const char **ret_se
 
 static const char *const result_name[WORLD_RESULTS] = {"good",		"diverged",    "two leaders",
 						       "lost an entry", "no progress", "left behind",
-						       "no start",	"log hole",    "application"};
+						       "no start",	"log hole",    "application",
+						       "stale read",	"needless election", "slow election"};
 
 /* A child exits with this plus its result. A sanitizer exits with 1, which must count as a crash. */
 enum { FIRST_RESULT_STATUS = 100 };
@@ -876,7 +1016,7 @@ unsigned world_run_many(const struct world_setup *setup, uint64_t first, unsigne
 			printf(" %s %u", result_name[i], count[i]);
 	printf("%s%s\n", crashed ? " crashed" : "", hung ? " hung" : "");
 	if (unsafe)
-		*unsafe += count[WORLD_DIVERGED] + count[WORLD_TWO_LEADERS] + count[WORLD_LOST];
+		*unsafe += count[WORLD_DIVERGED] + count[WORLD_TWO_LEADERS] + count[WORLD_LOST] + count[WORLD_STALE_READ];
 	if (crashed || hung)
 		printf("  crashed %u, hung %u\n", crashed, hung);
 	return seeds - count[WORLD_GOOD];

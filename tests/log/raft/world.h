@@ -4,7 +4,8 @@
  * snapshots as pointers as log/replica has them, and an application from a table of functions: a counter for
  * the log's own fuzzer, the scheduler's State for the whole one. Judges: one history of (bytes, chain,
  * digest) over all servers, restarts and installations; what was acknowledged is what was applied; a leader
- * holds everything applied in earlier terms; one leader a term; and when the chaos ends, a leader, commits
+ * holds everything applied in earlier terms; one leader a term; a read sees all that any server had
+ * applied when it began; and when the chaos ends, a leader, commits
  * and level members within 60 virtual seconds. */
 #ifndef TESTS_LOG_WORLD_H
 #define TESTS_LOG_WORLD_H
@@ -23,6 +24,9 @@ enum world_area {
 	WORLD_REORDER = 64,  /* messages overtake and repeat, in half of the seeds */
 	WORLD_SLOW = 128,    /* disks that take up to a second */
 	WORLD_LOST_LOG = 512, /* one server at a time loses its log, term and vote */
+	WORLD_RESETS = 1024,  /* connections are reset; that and a crash are reported as the peer's end */
+	WORLD_PAUSES = 2048,  /* processes stand still for up to 3 seconds */
+	WORLD_READS = 4096,   /* leaders serve reads */
 	WORLD_SMALL = 256 /* AppendEntries cut to a few entries, peers' queues full, in half of the seeds */
 };
 
@@ -37,7 +41,17 @@ enum world_result {
 	WORLD_NO_START = 6, /* a server does not start, or gives up again and again */
 	WORLD_LOG_HOLE = 7, /* core and disk are apart */
 	WORLD_APP = 8,	    /* the application's judge */
-	WORLD_RESULTS = 9
+	WORLD_STALE_READ = 9,
+	WORLD_NEEDLESS_ELECTION = 10, /* see enum world_script */
+	WORLD_SLOW_ELECTION = 11,
+	WORLD_RESULTS = 12
+};
+
+/* What happens before the world is healed. */
+enum world_script {
+	WORLD_CHAOS,
+	WORLD_FLAPPING,	  /* only the link between the leader and one follower fails: no election is allowed */
+	WORLD_LEADER_KILLS /* only the leader's process ends: commits must go on before any election time-out */
 };
 
 struct world;
@@ -72,6 +86,8 @@ struct world_setup {
 	unsigned pace_msec; /* shortest mean time between two acts of chaos; 0: 100; the seed makes it up to
 			       16 times that */
 	bool one_down;	    /* one founder stays down after it */
+	enum world_script script;
+	bool lease;	    /* leaders answer reads under a lease of half an election time-out */
 	int trace;	    /* 0, 1 the story, 2 every message */
 	const struct world_app *app;
 	void *arg;
@@ -83,7 +99,7 @@ enum world_result world_run(const struct world_setup *setup, const char **ret_se
 
 /* Runs SEEDS worlds, each in a process of its own with a bound on CPU, and prints the first failures and a
  * line of counts. Returns the number of failures, crashes and hangs included; adds to UNSAFE (may be NULL)
- * those that lost or changed history. */
+ * those that lost or changed history, or served a stale read. */
 unsigned world_run_many(const struct world_setup *setup, uint64_t first, unsigned seeds, unsigned *unsafe);
 
 /* For applications: the present leader's state (the one of the latest term), NULL when there is none; any
