@@ -74,8 +74,6 @@ int auth_load_public(const char *path, uint8_t ret_public[32], struct mu_err *er
 /* 64 hex digits and NUL, and back (0 or MU_ESYNTAX). */
 void auth_public_print(const uint8_t key[32], char ret[65]);
 int auth_public_parse(const char *text, uint8_t ret[32]);
-/* 32 bytes derived from the secret for the peers' transport. Pure. */
-void auth_peer_key(const uint8_t secret[64], uint8_t ret[32]);
 
 /* The cluster's word on the chain value CHAIN of its log at POS, for those who check it without the cluster.
  * Pure. */

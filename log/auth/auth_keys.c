@@ -168,19 +168,6 @@ int auth_public_parse(const char *text, uint8_t ret[32])
 	return 0;
 }
 
-void auth_peer_key(const uint8_t secret[64], uint8_t ret[32])
-{
-	static const char context[] = "muster-peers-1";
-	struct mu_hasher h;
-	struct mu_hash out;
-	mu_hasher_init(&h);
-	mu_hasher_add(&h, context, sizeof context);
-	mu_hasher_add(&h, secret, 32); /* the seed; the other half is public */
-	mu_hasher_done(&h, &out);
-	memcpy(ret, out.b, sizeof out.b);
-	sodium_memzero(&h, sizeof h);
-}
-
 /* What is signed names what it is for, so that no other signature can be taken for it. */
 static void chain_statement(uint64_t pos, const struct mu_hash *chain, uint8_t out[16 + 8 + MU_HASH_BYTES])
 {

@@ -347,6 +347,14 @@ static void on_say(void *arg, const char *sentence)
 	diag_info("%s", sentence);
 }
 
+/* An empty controller has feature version 0: it may be joining a cluster that is being upgraded. */
+static bool allows_previous_protocol(void *arg)
+{
+	const struct ctl *c = arg;
+
+	return sch_level(c->st) <= MU_PREVIOUS_LEVEL;
+}
+
 void ctl_core_hooks(struct log_hooks *hooks)
 {
 	*hooks = (struct log_hooks){
@@ -359,6 +367,7 @@ void ctl_core_hooks(struct log_hooks *hooks)
 		.message = on_message,
 		.fatal = on_fatal,
 		.say = on_say,
+		.allows_previous_protocol = allows_previous_protocol,
 	};
 }
 

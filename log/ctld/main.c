@@ -410,6 +410,7 @@ static int open_replica(struct ctl *c, struct mu_err *err)
 		.loop = &c->loop,
 		.dir = c->raft_dir,
 		.name = c->opt.name,
+		.cluster_secret = c->keys.cluster_secret,
 		.election_msec = 500,
 		.heartbeat_msec = 50,
 		.snapshot_bytes = 64ull << 20,
@@ -433,7 +434,6 @@ static int open_replica(struct ctl *c, struct mu_err *err)
 	if (code)
 		return code;
 	config.listen = listen;
-	auth_peer_key(c->keys.cluster_secret, config.cluster_key);
 	for (size_t i = 0; i < c->conf->n_controller && i < LOG_MEMBERS_MAX; i++) {
 		if (alone && c->conf->controller[i] != c->self)
 			continue;

@@ -8,16 +8,7 @@
 
 static const uint8_t magic[8] = {'M', 'U', 'S', 'T', 'P', 'R', '0', '1'};
 
-enum {
-	AT_CLUSTER = 8,
-	AT_GENERATION = 24,
-	AT_ID = 32,
-	AT_PURPOSE = 40,
-	AT_NAME = 48,
-	AT_ADDRESS = 112,
-	AT_KEY = 176
-};
-_Static_assert(AT_KEY + 32 == SECURE_CLAIM, "the claim's fields fill it");
+enum { AT_ID = 32, AT_NAME = 48, AT_KEY = SECURE_AT_IDENTITY + SECURE_IDENTITY_BYTES };
 
 static void mac(uint8_t out[32], const uint8_t key[32], const void *a, size_t a_len, const void *b,
 		size_t b_len)
@@ -34,12 +25,10 @@ static void write_claim(struct secure_session *s, const struct secure_identity *
 {
 	memset(out, 0, SECURE_CLAIM);
 	memcpy(out, magic, sizeof magic);
-	memcpy(out + AT_CLUSTER, self->cluster, 16);
-	mu_put_le64(out + AT_GENERATION, self->generation);
 	mu_put_le64(out + AT_ID, self->id);
-	out[AT_PURPOSE] = self->purpose;
 	memcpy(out + AT_NAME, self->name, strnlen(self->name, 63));
-	memcpy(out + AT_ADDRESS, self->address, strnlen(self->address, 63));
+	if (self->encoded)
+		memcpy(out + SECURE_AT_IDENTITY, self->encoded, SECURE_IDENTITY_BYTES);
 	randombytes_buf(s->ephemeral, sizeof s->ephemeral);
 	crypto_scalarmult_base(out + AT_KEY, s->ephemeral);
 }
@@ -48,14 +37,10 @@ static int read_claim(const uint8_t *in, struct secure_identity *ret)
 {
 	struct secure_identity p;
 	memset(&p, 0, sizeof p);
-	if (in[AT_NAME + 63] || in[AT_ADDRESS + 63])
+	if (in[AT_NAME + 63])
 		return MU_EPROTO;
-	memcpy(p.cluster, in + AT_CLUSTER, 16);
-	p.generation = mu_get_le64(in + AT_GENERATION);
 	p.id = mu_get_le64(in + AT_ID);
-	p.purpose = in[AT_PURPOSE];
 	memcpy(p.name, in + AT_NAME, 64);
-	memcpy(p.address, in + AT_ADDRESS, 64);
 	if (!p.id)
 		return MU_EPROTO;
 	*ret = p;

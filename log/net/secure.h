@@ -1,13 +1,13 @@
-/* log/net/secure.h: how two controllers prove the cluster's key to each other and then speak in private. Bytes
- * only: no sockets, no loop.
+/* log/net/secure.h: how the two ends of a step's stream prove a shared key to each other and then speak in private.
+ * Bytes only: no sockets, no loop.
  *
- *   client -> server  HELLO   magic 8, cluster 16, generation 8, replica 8, purpose 1, zero 7, name 64,
- * address 64, ephemeral X25519 key 32, MAC 32 = BLAKE2b keyed by the cluster key over all before server ->
- * client  REPLY   the same fields without purpose, MAC over HELLO and REPLY; then its stream header 24 client
- * -> server          its stream header 24, then frames frame                     u32 little-endian length of
- * the ciphertext, ciphertext (secretstream, 17 bytes longer than the text)
+ *   client -> server  HELLO   magic 8, zero 24, job 8, zero 8, name 64, zero 64, ephemeral X25519 key 32,
+ *                             MAC 32 = BLAKE2b under the key over all before
+ *   server -> client  REPLY   the same fields, with the MAC over HELLO and REPLY; then its stream header 24
+ *   client -> server          its stream header 24, then frames
+ *   frame                     u32 length of the ciphertext, ciphertext (secretstream, 17 bytes longer than the text)
  *
- * keys = BLAKE2b keyed by the cluster key over (shared secret, HELLO, REPLY): one for each direction. The
+ * keys = BLAKE2b under the key over (shared secret, HELLO, REPLY): one for each direction. The
  * first frame that opens proves that the client is no replay; the server must believe nothing before. Neither
  * side learns anything from one that lacks the key but its claims, and allocates nothing for it. Numbers are
  * little-endian. Pure but for the ephemeral keys' randomness. */
@@ -23,19 +23,18 @@ enum {
 	SECURE_OVERHEAD = crypto_secretstream_xchacha20poly1305_ABYTES,
 	SECURE_FRAME_MAX = 4 + SECURE_CHUNK + SECURE_OVERHEAD,
 	SECURE_HEADER = crypto_secretstream_xchacha20poly1305_HEADERBYTES,
-	SECURE_CLAIM = 8 + 16 + 8 + 8 + 8 + 64 + 64 + 32,
+	SECURE_AT_IDENTITY = 8,
+	SECURE_IDENTITY_BYTES = 168,
+	SECURE_CLAIM = SECURE_AT_IDENTITY + SECURE_IDENTITY_BYTES + 32,
 	SECURE_HELLO = SECURE_CLAIM + 32,
 	SECURE_REPLY = SECURE_CLAIM + 32
 };
 
-/* Who speaks. Proven as far as the cluster key goes: whoever holds it may claim any identity. */
+/* Who speaks. Whoever holds the key may claim any identity. */
 struct secure_identity {
-	uint8_t cluster[16]; /* zero: not founded yet */
-	uint64_t generation; /* raised by recovery from a lost majority */
 	uint64_t id;
-	uint8_t purpose;
 	char name[64];
-	char address[64];
+	const uint8_t *encoded; /* for log/previous: SECURE_IDENTITY_BYTES to send instead of the two above */
 };
 
 struct secure_session {

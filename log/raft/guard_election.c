@@ -51,8 +51,6 @@ bool guard_election_admit(struct log_guard *g, const struct raft_message *messag
 
 void guard_election_advance(struct log_guard *g, bool is_tick)
 {
-	struct raft *r = g->r;
-
 	if (g->closing || !is_under_way(g) || g->election.yielded)
 		return;
 	if (is_tick)

@@ -70,6 +70,8 @@ struct log_hooks {
 	void (*say)(void *arg, const char *sentence);
 	/* The leader has other entries than those committed here. Must not return. NULL: that is fatal. */
 	void (*diverged)(void *arg);
+	/* Whether the cluster may have controllers of 0.7.0, which do not speak TLS. NULL: never. */
+	bool (*allows_previous_protocol)(void *arg);
 	/* May replace the stored ADDRESS of the member NAME by the one to connect to. Must not block. May be NULL. */
 	void (*locate)(void *arg, const char *name, char address[64]);
 };
@@ -80,7 +82,7 @@ struct log_config {
 	const char *listen; /* for peers, as transport_config.listen */
 	int family;	    /* of the addresses that names are resolved to; AF_UNSPEC: any */
 	const char *name;
-	uint8_t cluster_key[32]; /* secret shared by controllers; proves peers to each other */
+	const uint8_t *cluster_secret; /* 64 bytes, with which peers prove themselves; read only while opening */
 	uint8_t cluster_id[16];	 /* in every hello; zero before founding */
 	unsigned election_msec, heartbeat_msec;
 	/* A quarter of SNAPSHOT_BYTES is enough for a snapshot, except on a leader with a member that is behind. */

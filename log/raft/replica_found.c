@@ -197,6 +197,7 @@ void replica_found_tick(struct log_replica *r)
 			replica_say(r, "this controller has lost the state of a cluster with this key, and the others "
 				       "have none; restore it, or run musterd --new-cluster here too");
 	} else if (all) {
+		r->has_founded = true;
 		found(r);
 	} else {
 		r->self.founders = 0;

@@ -6,6 +6,7 @@
 
 #include <raft.h>
 #include <raft/uv.h>
+#include <sodium.h>
 
 #include "log/raft/guard.h"
 #include "log/raft/identity.h"
@@ -27,7 +28,7 @@ enum {
 
 /* Message kinds of our own. */
 enum replica_kind { REPLICA_FOUND = 0xff01, REPLICA_PING = 0xff02, REPLICA_OWN_KINDS = 0xff00 };
-enum replica_flag { REPLICA_ASK = 1, REPLICA_ANSWER = 2, REPLICA_CONFIRMS_READS = 4 };
+enum replica_flag { REPLICA_ASK = 1, REPLICA_ANSWER = 2 };
 
 struct replica_peer {
 	struct replica_peer *next;
@@ -36,7 +37,7 @@ struct replica_peer {
 	char address[64], name[64];
 	struct transport_link *raft, *talk;
 	uint64_t heard_msec, used_msec;
-	bool confirms_reads; /* 0.7.0 trusts a lease instead, which an early election would break */
+	bool trusts_lease; /* its last Raft message came from 0.7.0, whose lease an early election would break */
 	bool avoid_leader;
 	/* Founding: what it answered last. */
 	uint64_t asked_msec, answered_msec, answer_id;
@@ -134,6 +135,7 @@ struct log_replica {
 	uint64_t term, leader;
 	raft_index announced;
 
+	bool has_founded; /* this process has founded the cluster, so all members speak TLS */
 	bool reset_links; /* our identity has changed */
 	uint64_t found_said_msec;
 	struct replica_read *reads, **reads_tail; /* they wait for a round, oldest first */

@@ -162,7 +162,7 @@ static void change(struct log_replica *r, int role)
 /* Who answers at the new member's address? */
 static void add_dial(struct log_replica *r)
 {
-	const struct secure_identity *who = transport_link_peer(r->job.candidate->talk);
+	const struct peer_identity *who = transport_link_peer(r->job.candidate->talk);
 	if (!who)
 		return;
 	if (!log_identity_is_zero(who->cluster) || replica_member(r, who->id)) {

@@ -45,6 +45,7 @@ struct replica_peer *replica_peer_add(struct log_replica *r, uint64_t id, const 
 		abort();
 	p->r = r;
 	p->id = id;
+	p->trusts_lease = true; /* until a message of it shows otherwise */
 	snprintf(p->address, sizeof p->address, "%.63s", address);
 	snprintf(p->name, sizeof p->name, "%.63s", name);
 	p->used_msec = replica_now_msec(r);
@@ -125,7 +126,7 @@ bool log_replica_quorum(const struct log_replica *r, unsigned *ret_voters, unsig
 
 /* ---- who may speak ---- */
 
-static void tell_self(void *arg, struct secure_identity *ret)
+static void tell_self(void *arg, struct peer_identity *ret)
 {
 	struct log_replica *r = arg;
 	memcpy(ret->cluster, r->self.cluster, 16);
@@ -143,7 +144,7 @@ static void tell_self(void *arg, struct secure_identity *ret)
 
 /* A replica with an empty log that waits to be added learns its cluster from the first member that speaks
  * Raft to it. */
-static bool adopt(struct log_replica *r, const struct secure_identity *peer)
+static bool adopt(struct log_replica *r, const struct peer_identity *peer)
 {
 	if (r->phase != REPLICA_RUNNING || r->self.joined || r->raft.current_term)
 		return false;
@@ -157,7 +158,7 @@ static bool adopt(struct log_replica *r, const struct secure_identity *peer)
 
 /* A proven controller of a later generation: the operator gave our majority up, so we must not lead it any more, now or after a
  * restart. */
-static void leave_for_good(struct log_replica *r, const struct secure_identity *peer)
+static void leave_for_good(struct log_replica *r, const struct peer_identity *peer)
 {
 	r->self.shut_out = peer->generation;
 	replica_store(r);
@@ -167,7 +168,7 @@ static void leave_for_good(struct log_replica *r, const struct secure_identity *
 		      peer->generation, peer->name, peer->address, r->self.generation);
 }
 
-static bool admit(void *arg, const struct secure_identity *peer, uint64_t expected, bool incoming)
+static bool admit(void *arg, const struct peer_identity *peer, uint64_t expected, bool incoming)
 {
 	struct log_replica *r = arg;
 	bool same = !memcmp(peer->cluster, r->self.cluster, 16);
@@ -219,7 +220,7 @@ static void link_changed(void *arg, struct transport_link *link, bool up)
 	struct log_replica *r = arg;
 	struct replica_peer *p = transport_link_arg(link);
 	if (up) {
-		const struct secure_identity *who = transport_link_peer(link);
+		const struct peer_identity *who = transport_link_peer(link);
 		p->answer_id = who->id;
 		p->heard_msec = replica_now_msec(r);
 		if (!p->name[0])
@@ -235,7 +236,7 @@ static void peer_ended(void *arg, struct transport_link *link)
 {
 	struct log_replica *r = arg;
 	struct replica_peer *p = transport_link_arg(link);
-	if (link == p->raft && p->confirms_reads && r->raft_open && r->phase == REPLICA_RUNNING)
+	if (link == p->raft && !p->trusts_lease && r->raft_open && r->phase == REPLICA_RUNNING)
 		log_guard_server_ended(r->guard, p->id);
 }
 
@@ -428,6 +429,13 @@ void log_replica_answer(struct log_replica *r, struct log_reply_to *reply, struc
 static void receive_talk(struct log_replica *r, const struct transport_from *from, uint16_t kind,
 			 uint16_t flags, uint64_t call, struct mu_view bytes)
 {
+	/* An empty replica may join a cluster that is being upgraded, but founds none with 0.7.0. */
+	if (kind == REPLICA_FOUND && from->previous && !(flags & REPLICA_ANSWER) && r->phase == REPLICA_FOUNDING)
+		return;
+	if (kind == REPLICA_FOUND && from->previous && (flags & REPLICA_ANSWER) && log_identity_is_zero(from->peer.cluster)) {
+		replica_say(r, "controller %s runs 0.7.0; upgrade it, because a new cluster speaks only TLS", from->peer.name);
+		return;
+	}
 	if (flags & REPLICA_ANSWER) {
 		take_answer(r, call, bytes);
 		return;
@@ -461,8 +469,8 @@ static void received(void *arg, const struct transport_from *from, uint16_t kind
 		return;
 	if (p)
 		p->heard_msec = replica_now_msec(r);
-	if (p && kind == REPLICA_PING && (flags & REPLICA_ASK))
-		p->confirms_reads = flags & REPLICA_CONFIRMS_READS;
+	if (p && from->peer.purpose == TRANSPORT_RAFT && kind != REPLICA_PING)
+		p->trusts_lease = from->previous;
 	if (from->peer.purpose == TRANSPORT_TALK)
 		receive_talk(r, from, kind, flags, call, bytes);
 	else if (kind != REPLICA_PING)
@@ -531,11 +539,20 @@ static void transport_says(void *arg, const char *sentence)
 	replica_say(arg, "%s", sentence);
 }
 
+static bool allows_previous_protocol(void *arg)
+{
+	const struct log_replica *r = arg;
+	return !r->has_founded && r->config.hooks.allows_previous_protocol &&
+	       r->config.hooks.allows_previous_protocol(r->config.arg);
+}
+
 int replica_peers_open(struct log_replica *r, struct mu_err *err)
 {
 	struct transport_config c = {.loop = r->config.loop,
 				     .listen = r->listen,
 				     .family = r->config.family,
+				     .secret = r->config.cluster_secret,
+				     .allows_previous_protocol = allows_previous_protocol,
 				     .self = tell_self,
 				     .admit = admit,
 				     .received = received,
@@ -543,7 +560,6 @@ int replica_peers_open(struct log_replica *r, struct mu_err *err)
 				     .peer_ended = peer_ended,
 				     .say = transport_says,
 				     .arg = r};
-	memcpy(c.key, r->config.cluster_key, sizeof c.key);
 	return transport_open(&c, &r->transport, err);
 }
 

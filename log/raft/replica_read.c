@@ -28,8 +28,8 @@ static uint64_t ping_peers(struct log_replica *r)
 
 	for (struct replica_peer *p = r->peers; p; p = p->next)
 		if (p->raft)
-			(void)transport_link_send(p->raft, REPLICA_PING, REPLICA_ASK | REPLICA_CONFIRMS_READS,
-						  round, (struct mu_view){NULL, 0}, NULL, NULL);
+			(void)transport_link_send(p->raft, REPLICA_PING, REPLICA_ASK, round,
+						  (struct mu_view){NULL, 0}, NULL, NULL);
 	return round;
 }
 

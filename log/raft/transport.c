@@ -12,11 +12,13 @@
 
 #include "log/raft/transport.h"
 
+#include "log/raft/channel.h"
 #include "proto/base/little_endian.h"
 
 enum {
 	MESSAGE_HEADER = 16,
 	WRITE_AHEAD = 256 * 1024,
+	CHUNK_BYTES = 32 * 1024, /* of one read, and of the text of one write */
 	FLUSH_ROUNDS = 8, /* of messages that the sending of others brought about, before the loop turns */
 	SWEEP_MSEC = 50,
 	ADDRESS_MAX = 64,
@@ -34,7 +36,7 @@ struct outgoing {
 	uint8_t bytes[];
 };
 
-enum conn_state { CONN_CONNECTING, CONN_HELLO, CONN_HEADER, CONN_PROOF, CONN_OPEN };
+enum conn_state { CONN_CONNECTING, CONN_HANDSHAKE, CONN_OPEN };
 
 struct conn {
 	uv_tcp_t tcp;
@@ -47,14 +49,12 @@ struct conn {
 	bool closing;
 	bool reconnects; /* its link connects again as soon as it is closed */
 	enum transport_purpose purpose;
-	struct secure_identity peer;
-	struct secure_session session;
+	struct peer_identity peer;
+	struct channel *channel; /* NULL until it is connected or, if incoming, has sent a byte */
+	bool has_received;
 
 	struct outgoing *queue, **queue_tail;
 	size_t queued, writing;
-
-	size_t in_len;
-	uint8_t in[SECURE_FRAME_MAX];
 
 	/* The message being put together. */
 	uint8_t head[MESSAGE_HEADER];
@@ -70,6 +70,7 @@ struct transport_link {
 	uint64_t id, retry_msec;
 	enum transport_purpose purpose;
 	void *arg;
+	bool ignores_tls; /* the last attempt got no answer to its TLS handshake */
 	bool refused; /* the peer's host has refused or reset the last attempt */
 
 	/* For a host name. The last result stays in use while the name service fails. */
@@ -81,6 +82,8 @@ struct transport_link {
 
 struct transport {
 	struct transport_config config;
+	struct channel_key *key;
+	uint8_t in[CHUNK_BYTES]; /* every read is handled before the next */
 	uv_tcp_t listener;
 	uv_timer_t sweep;
 	uv_prepare_t flush; /* before the loop waits: what one round queued for a peer leaves in few writes */
@@ -120,7 +123,7 @@ static void *must(void *p)
 
 static void say(struct transport *t, const char *format, const char *a, const char *b)
 {
-	char text[256];
+	char text[512];
 	if (!t->config.say)
 		return;
 	snprintf(text, sizeof text, format, a, b);
@@ -159,7 +162,7 @@ static void maybe_closed(struct transport *t)
 		link_free(t->links);
 		t->links = next;
 	}
-	sodium_memzero(&t->config.key, sizeof t->config.key);
+	channel_key_free(t->key);
 	free(t);
 	closed(arg);
 }
@@ -192,13 +195,18 @@ static void conn_closed(uv_handle_t *handle)
 	}
 	free_outgoing(c->queue, false);
 	free(c->body);
-	secure_wipe(&c->session);
+	channel_free(c->channel);
 	if (!t->closing && c->link && c->reconnects && !c->link->conn)
 		link_connect(c->link);
 	if (!t->closing)
 		report_ended_peers(t);
 	free(c);
 	maybe_closed(t);
+}
+
+static bool awaits_tls_answer(const struct conn *c)
+{
+	return c->link && c->channel && !channel_is_previous(c->channel) && !c->has_received;
 }
 
 static void drop(struct conn *c)
@@ -210,7 +218,9 @@ static void drop(struct conn *c)
 	if (link && link->conn == c) {
 		link->conn = NULL;
 		link->retry_msec = now_msec(c->t) + TRANSPORT_RETRY_MSEC;
-		c->reconnects = c->state == CONN_OPEN && now_msec(c->t) - c->born_msec >= TRANSPORT_RETRY_MSEC;
+		link->ignores_tls = awaits_tls_answer(c);
+		if (c->state == CONN_OPEN && now_msec(c->t) - c->born_msec >= TRANSPORT_RETRY_MSEC)
+			c->reconnects = true;
 		if (c->state == CONN_OPEN && !c->t->closing)
 			c->t->config.link_changed(c->t->config.arg, link, false);
 	}
@@ -227,7 +237,16 @@ static void drop_failed(struct conn *c, int status)
 
 static void refuse(struct conn *c, const char *why)
 {
-	say(c->t, "refused a controller connection (%s): %s", c->link ? c->link->address : "incoming", why);
+	struct sockaddr_storage from;
+	int size = sizeof from;
+	char host[ADDRESS_MAX] = "an unknown host";
+	if (c->link) {
+		say(c->t, "cannot use the controller at %s: %s", c->link->address, why);
+	} else {
+		if (!uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&from, &size))
+			getnameinfo((struct sockaddr *)&from, (socklen_t)size, host, sizeof host, NULL, 0, NI_NUMERICHOST);
+		say(c->t, "refused a connection to the controllers' port from %s: %s", host, why);
+	}
 	drop(c);
 }
 
@@ -273,41 +292,48 @@ static void write_go(struct write *w)
 	drop(c);
 }
 
-static void write_plain(struct conn *c, const void *data, size_t len)
-{
-	struct write *w = write_new(c, len);
-	memcpy(w->bytes, data, len);
-	w->len = len;
-	write_go(w);
-}
-
-/* A socket with room takes the frame at once: uv_write would cost a copy on the heap, a change of what epoll
+/* A socket with room takes the bytes at once: uv_write would cost a copy on the heap, a change of what epoll
  * watches and a turn of the loop. What it does not take goes the long way. Never called from within a send,
- * so senders may be told here. */
-static void write_frame(struct conn *c, const uint8_t *text, size_t len, struct outgoing *ended)
+ * so the senders of ENDED may be told here. */
+static void write_bytes(struct conn *c, const struct mu_buf *bytes, struct outgoing *ended)
 {
-	uint8_t frame[SECURE_FRAME_MAX];
-	size_t n = secure_seal(&c->session, text, len, frame);
-	uv_buf_t buf = uv_buf_init((char *)frame, (unsigned)n);
-	int taken = uv_try_write((uv_stream_t *)&c->tcp, &buf, 1);
+	uv_buf_t buf = uv_buf_init((char *)bytes->data, (unsigned)bytes->len);
+	int taken = bytes->len ? uv_try_write((uv_stream_t *)&c->tcp, &buf, 1) : 0;
 	size_t sent = taken > 0 ? (size_t)taken : 0;
-	if (sent == n) {
+	if (taken < 0 && taken != UV_EAGAIN) {
+		drop_failed(c, taken);
+		free_outgoing(ended, false);
+		return;
+	}
+	if (sent == bytes->len) {
 		free_outgoing(ended, true);
 		return;
 	}
-	struct write *w = write_new(c, n - sent);
-	memcpy(w->bytes, frame + sent, n - sent);
-	w->len = n - sent;
+	struct write *w = write_new(c, bytes->len - sent);
+	memcpy(w->bytes, bytes->data + sent, bytes->len - sent);
+	w->len = bytes->len - sent;
 	w->ended = ended;
 	while (*w->ended_tail)
 		w->ended_tail = &(*w->ended_tail)->next;
 	write_go(w);
 }
 
+static void write_text(struct conn *c, struct mu_view text, struct outgoing *ended)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	struct mu_err err;
+	if (channel_send(c->channel, text, &out, &err)) {
+		refuse(c, err.text);
+		free_outgoing(ended, false);
+		return;
+	}
+	write_bytes(c, &out, ended);
+}
+
 /* Encrypts queued messages while the socket keeps up. */
 static void pump(struct conn *c)
 {
-	uint8_t text[SECURE_CHUNK];
+	uint8_t text[CHUNK_BYTES];
 	while (c->state == CONN_OPEN && !c->closing && c->queue && c->writing < WRITE_AHEAD) {
 		struct outgoing *ended = NULL, **tail = &ended;
 		size_t len = 0;
@@ -329,7 +355,7 @@ static void pump(struct conn *c)
 			tail = &m->next;
 		}
 		c->queued -= len;
-		write_frame(c, text, len, ended);
+		write_text(c, (struct mu_view){text, len}, ended);
 	}
 }
 
@@ -374,7 +400,8 @@ static void flush(uv_prepare_t *prepare)
 static void deliver(struct conn *c)
 {
 	struct transport *t = c->t;
-	struct transport_from from = {.peer = c->peer, .connection = c->serial};
+	struct transport_from from = {
+	    .peer = c->peer, .connection = c->serial, .previous = channel_is_previous(c->channel)};
 	uint32_t word = mu_get_le32(c->head + 4);
 	uint64_t call = (uint64_t)mu_get_le32(c->head + 8) | (uint64_t)mu_get_le32(c->head + 12) << 32;
 	struct mu_view bytes = {c->body, c->body_len};
@@ -386,7 +413,7 @@ static void deliver(struct conn *c)
 	free(body);
 }
 
-/* The stream of messages inside the frames. */
+/* The stream of messages inside the channel. */
 static void take_text(struct conn *c, const uint8_t *p, size_t len)
 {
 	while (!c->closing) {
@@ -404,7 +431,7 @@ static void take_text(struct conn *c, const uint8_t *p, size_t len)
 			c->body_len = 0;
 			if (c->body_want >
 			    (c->purpose == TRANSPORT_RAFT ? TRANSPORT_RAFT_MAX : TRANSPORT_TALK_MAX)) {
-				refuse(c, "message too long");
+				refuse(c, "it has sent a message that is too long; run the same release on all controllers");
 				return;
 			}
 			c->body = must(malloc(c->body_want ? c->body_want : 1));
@@ -422,149 +449,103 @@ static void take_text(struct conn *c, const uint8_t *p, size_t len)
 	}
 }
 
-static void opened(struct conn *c)
+/* A controller of 0.7.0 leaves a TLS handshake unanswered until its time is up, but its own connections tell sooner. */
+static bool calls_in_previous_protocol(const struct transport_link *link)
 {
-	c->state = CONN_OPEN;
-	if (c->link)
-		c->t->config.link_changed(c->t->config.arg, c->link, true);
-	pump(c);
-}
-
-static bool admit(struct conn *c)
-{
-	struct transport *t = c->t;
-	if (t->config.admit(t->config.arg, &c->peer, c->link ? c->link->id : 0, !c->link))
-		return true;
-	drop(c);
+	for (const struct conn *c = link->t->conns; c; c = c->next)
+		if (!c->link && !c->closing && c->state == CONN_OPEN && c->peer.id == link->id &&
+		    channel_is_previous(c->channel))
+			return true;
 	return false;
 }
 
-/* Client: REPLY and the server's stream header have come. */
-static void take_reply(struct conn *c)
+static void fall_back_early(struct transport *t)
 {
-	uint8_t header[SECURE_HEADER];
-	int rv = secure_take_reply(&c->session, c->in, &c->peer, header);
-	if (rv || secure_take_header(&c->session, c->in + SECURE_REPLY)) {
-		refuse(c, rv == MU_EPROTO ? "the peer is not a controller of a compatible version"
-					  : "the peer does not have this cluster's key");
-		return;
+	for (struct conn *c = t->conns; c; c = c->next) {
+		if (c->closing || !awaits_tls_answer(c) || !calls_in_previous_protocol(c->link))
+			continue;
+		c->reconnects = true;
+		drop(c);
 	}
-	c->peer.purpose = (uint8_t)c->purpose;
-	if (!admit(c))
-		return;
-	write_plain(c, header, sizeof header);
-	write_frame(c, NULL, 0, NULL);
-	if (!c->closing)
-		opened(c);
 }
 
-static void take_hello(struct conn *c)
+/* The peer has proven the key and named itself. */
+static void admit(struct conn *c)
 {
-	struct secure_identity self = {.purpose = 0};
-	uint8_t reply[SECURE_REPLY + SECURE_HEADER];
-	c->t->config.self(c->t->config.arg, &self);
-	int rv =
-	    secure_take_hello(&c->session, c->t->config.key, c->in, &self, &c->peer, reply + SECURE_REPLY);
-	if (rv) {
-		refuse(c, rv == MU_EPROTO ? "unsupported protocol version"
-					  : "the peer does not have this cluster's key");
-		return;
-	}
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	struct transport *t = c->t;
+	struct mu_err err;
+	c->peer = *channel_peer(c->channel);
+	if (c->link)
+		c->peer.purpose = (uint8_t)c->purpose;
 	if (c->peer.purpose != TRANSPORT_RAFT && c->peer.purpose != TRANSPORT_TALK) {
-		refuse(c, "unknown connection type");
+		refuse(c, "its type of connection is unknown; run the same release on all controllers");
 		return;
 	}
 	c->purpose = (enum transport_purpose)c->peer.purpose;
-	memcpy(reply, c->session.reply, SECURE_REPLY);
-	c->state = CONN_HEADER;
-	write_plain(c, reply, sizeof reply);
-}
-
-/* A whole frame stands at the beginning of in. */
-static void take_frame(struct conn *c, size_t len)
-{
-	uint8_t text[SECURE_CHUNK];
-	int n = secure_open(&c->session, c->in, len, text);
-	if (n < 0) {
-		refuse(c, "cannot decrypt a frame with the session key");
+	if (!t->config.admit(t->config.arg, &c->peer, c->link ? c->link->id : 0, !c->link)) {
+		drop(c);
 		return;
 	}
-	if (c->state == CONN_PROOF) { /* only now it is known that the client is there and holds the key */
-		if (n != 0)
-			refuse(c, "the first frame is not empty");
-		else if (admit(c))
-			opened(c);
+	if (channel_admit(c->channel, &out, &err))
+		refuse(c, err.text);
+	else
+		write_bytes(c, &out, NULL);
+	if (c->closing)
 		return;
-	}
-	take_text(c, text, (size_t)n);
+	c->state = CONN_OPEN;
+	if (c->link)
+		t->config.link_changed(t->config.arg, c->link, true);
+	else
+		fall_back_early(t);
 }
 
-/* How many bytes the next thing takes; 0: not known before more have come; negative: broken. */
-static int wanted(const struct conn *c)
+static void take_bytes(struct conn *c, struct mu_view received)
 {
-	switch (c->state) {
-	case CONN_HELLO:
-		return c->link ? SECURE_REPLY + SECURE_HEADER : SECURE_HELLO;
-	case CONN_HEADER:
-		return SECURE_HEADER;
-	case CONN_PROOF:
-	case CONN_OPEN:
-		return c->in_len < 4 ? 0 : secure_frame_length(c->in);
-	case CONN_CONNECTING:
-		break;
-	}
-	return MU_EPROTO;
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0}, out = {0};
+	struct mu_err err;
+	int code = channel_receive(c->channel, received, &text, &out, &err);
+	write_bytes(c, &out, NULL); /* also after a failure, so that the peer can name the cause too */
+	if (code == MU_EIO)
+		drop(c);
+	else if (code)
+		refuse(c, err.text);
+	if (!c->closing && c->state != CONN_OPEN && channel_peer(c->channel))
+		admit(c);
+	if (c->state == CONN_OPEN && text.len)
+		take_text(c, text.data, text.len);
 }
 
-static void take_one(struct conn *c, size_t len)
+static void accept_channel(struct conn *c, uint8_t first_byte)
 {
-	if (c->state == CONN_HELLO && c->link)
-		take_reply(c);
-	else if (c->state == CONN_HELLO)
-		take_hello(c);
-	else if (c->state == CONN_HEADER) {
-		if (secure_take_header(&c->session, c->in))
-			refuse(c, "malformed stream header");
-		else
-			c->state = CONN_PROOF;
-	} else
-		take_frame(c, len);
+	struct transport *t = c->t;
+	struct peer_identity self = {0};
+	struct mu_err err;
+	t->config.self(t->config.arg, &self);
+	if (channel_accept(t->key, &self, first_byte, t->config.allows_previous_protocol(t->config.arg), &c->channel, &err))
+		refuse(c, err.text);
 }
 
 static void read_done(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
 	struct conn *c = stream->data;
-	(void)buf;
-	if (n < 0) {
+	struct mu_view received = {(const uint8_t *)buf->base, (size_t)n};
+	if (n < 0)
 		drop_failed(c, (int)n);
+	if (n <= 0)
 		return;
-	}
-	c->in_len += (size_t)n;
-	size_t at = 0;
-	while (!c->closing) {
-		/* A whole buffer holds few frames, so moving the rest down each time is cheap. */
-		if (at) {
-			memmove(c->in, c->in + at, c->in_len - at);
-			c->in_len -= at;
-			at = 0;
-		}
-		int want = wanted(c);
-		if (want < 0) {
-			refuse(c, "malformed frame");
-			return;
-		}
-		if (!want || c->in_len < (size_t)want)
-			return;
-		take_one(c, (size_t)want);
-		at = (size_t)want;
-	}
+	c->has_received = true;
+	if (!c->channel)
+		accept_channel(c, received.data[0]);
+	if (!c->closing)
+		take_bytes(c, received);
 }
 
 static void read_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
 	struct conn *c = handle->data;
 	(void)suggested;
-	*buf = uv_buf_init((char *)c->in + c->in_len, (unsigned)(sizeof c->in - c->in_len));
+	*buf = uv_buf_init((char *)c->t->in, sizeof c->t->in);
 }
 
 /* ---- making connections ---- */
@@ -604,7 +585,7 @@ static void accept_one(uv_stream_t *listener, int status)
 		half += !c->link && !c->closing && c->state != CONN_OPEN;
 	}
 	struct conn *c = conn_new(t);
-	c->state = CONN_HELLO;
+	c->state = CONN_HANDSHAKE;
 	if (uv_accept(listener, (uv_stream_t *)&c->tcp) || all >= TRANSPORT_CONNECTIONS_MAX ||
 	    half >= TRANSPORT_HALF_OPEN_MAX) {
 		drop(c);
@@ -618,7 +599,9 @@ static void accept_one(uv_stream_t *listener, int status)
 static void connected(uv_connect_t *req, int status)
 {
 	struct conn *c = req->data;
-	struct secure_identity self = {.purpose = 0};
+	struct transport *t = c->t;
+	struct peer_identity self = {.purpose = 0};
+	struct mu_err err;
 	if (c->closing)
 		return;
 	if (status) {
@@ -626,14 +609,16 @@ static void connected(uv_connect_t *req, int status)
 		return;
 	}
 	tune(c);
-	c->t->config.self(c->t->config.arg, &self);
+	t->config.self(t->config.arg, &self);
 	self.purpose = (uint8_t)c->purpose;
-	if (secure_hello(&c->session, c->t->config.key, &self)) {
-		drop(c);
+	bool previous = t->config.allows_previous_protocol(t->config.arg) &&
+			(c->link->ignores_tls || calls_in_previous_protocol(c->link));
+	if (channel_connect(t->key, &self, previous, &c->channel, &err)) {
+		refuse(c, err.text);
 		return;
 	}
-	c->state = CONN_HELLO;
-	write_plain(c, c->session.hello, SECURE_HELLO);
+	c->state = CONN_HANDSHAKE;
+	take_bytes(c, (struct mu_view){NULL, 0});
 	if (!c->closing && uv_read_start((uv_stream_t *)&c->tcp, read_room, read_done))
 		drop(c);
 }
@@ -720,10 +705,15 @@ static void sweep(uv_timer_t *timer)
 {
 	struct transport *t = timer->data;
 	uint64_t now = now_msec(t);
+	bool allows_previous = t->config.allows_previous_protocol(t->config.arg);
 	for (struct conn *c = t->conns; c; c = c->next) {
-		if (c->closing || c->state == CONN_OPEN || now - c->born_msec < TRANSPORT_HANDSHAKE_MSEC)
+		if (c->closing)
 			continue;
-		drop(c);
+		bool is_late = c->state != CONN_OPEN && now - c->born_msec >= TRANSPORT_HANDSHAKE_MSEC;
+		if (is_late && awaits_tls_answer(c) && !allows_previous)
+			refuse(c, "it does not answer a TLS handshake; check that it is running, and upgrade it if it has 0.7.0");
+		else if (is_late || (!allows_previous && c->channel && channel_is_previous(c->channel)))
+			drop(c);
 	}
 	for (struct transport_link *link = t->links; link; link = link->next)
 		if (!link->conn && now >= link->retry_msec)
@@ -751,8 +741,13 @@ int transport_open(const struct transport_config *config, struct transport **ret
 	if (parse_listen(config->listen, &at, &flags))
 		return mu_fail(err, MU_EINVAL, "the controllers' address \"%s\" is not of the form ip:port",
 			       config->listen);
+	struct channel_key *key;
+	int code = channel_key_new(config->secret, &key, err);
+	if (code)
+		return code;
 	struct transport *t = must(calloc(1, sizeof *t));
 	t->config = *config;
+	t->key = key;
 	uv_tcp_init(config->loop, &t->listener);
 	uv_timer_init(config->loop, &t->sweep);
 	uv_prepare_init(config->loop, &t->flush);
@@ -841,7 +836,7 @@ void *transport_link_arg(const struct transport_link *link)
 	return link->arg;
 }
 
-const struct secure_identity *transport_link_peer(const struct transport_link *link)
+const struct peer_identity *transport_link_peer(const struct transport_link *link)
 {
 	return link->conn && link->conn->state == CONN_OPEN ? &link->conn->peer : NULL;
 }

@@ -1,8 +1,8 @@
 /* log/raft/transport.h: proven and encrypted connections between controllers, and whole messages on them.
  *
- * Owns: sockets, handshakes (log/net/secure.h), framing, queues and their bounds. Leaves to others: who may speak
+ * Owns: sockets, handshakes (channel.h), framing, queues and their bounds. Leaves to others: who may speak
  * (admit), what messages mean. A message on the wire is u32 length, u16 kind, u16 flags, u64 call, bytes;
- * many share one encrypted frame, a long one spans several and is encrypted only as fast as the socket takes
+ * many share one TLS record, a long one spans several and is encrypted only as fast as the socket takes
  * it. Each purpose has a connection of its own, so that a long answer does not delay a heartbeat. Links
  * (outgoing) connect again by themselves; messages of a broken connection are lost. Bounds: 64 incoming
  * connections, 16 of them without proof and those for 2 s; message and queue sizes below. Threads: all on the
@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "log/net/secure.h"
+#include "log/raft/peer_identity.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
@@ -37,20 +37,24 @@ struct transport_link; /* an outgoing connection, wanted until closed */
 
 /* Where an answer goes: the connection that the question came by, if it is still the same. */
 struct transport_from {
-	struct secure_identity peer;
+	struct peer_identity peer;
 	uint64_t connection;
+	bool previous; /* in the protocol of 0.7.0 */
 };
 
 struct transport_config {
 	uv_loop_t *loop;
 	const char *listen; /* numeric "ip:port"; the host may be "*" (IPv4 and IPv6) or "*6" (IPv6 only) */
 	int family;	    /* of the addresses that names are resolved to; AF_UNSPEC: any */
-	uint8_t key[32];
+	const uint8_t *secret; /* the cluster's key; read only by transport_open */
+	/* Whether the protocol of 0.7.0 may be accepted, and be tried where TLS gets no answer. Connections that use it
+	 * end once this is false. */
+	bool (*allows_previous_protocol)(void *arg);
 	/* Our identity as it is now (purpose is filled in by the transport). */
-	void (*self)(void *arg, struct secure_identity *ret);
+	void (*self)(void *arg, struct peer_identity *ret);
 	/* PEER has proven the key: may it speak? EXPECTED: the id that a link was opened for, 0 for incoming
 	 * ones and where any will do. */
-	bool (*admit)(void *arg, const struct secure_identity *peer, uint64_t expected, bool incoming);
+	bool (*admit)(void *arg, const struct peer_identity *peer, uint64_t expected, bool incoming);
 	/* A whole message; BYTES borrowed. */
 	void (*received)(void *arg, const struct transport_from *from, uint16_t kind, uint16_t flags,
 			 uint64_t call, struct mu_view bytes);
@@ -64,7 +68,7 @@ struct transport_config {
 	void *arg;
 };
 
-/* Listens. 0, or MU_EINVAL (address), MU_EIO (in use) with a sentence. */
+/* Listens. 0, or MU_EINVAL (address), MU_EIO (in use), MU_EDISABLED (no TLS) with a sentence. */
 int transport_open(const struct transport_config *config, struct transport **ret, struct mu_err *err);
 /* Ends every connection and link, then calls DONE on the loop; the transport is gone then. */
 void transport_close(struct transport *t, void (*done)(void *arg), void *arg);
@@ -79,7 +83,7 @@ struct transport_link *transport_link_open(struct transport *t, const char *addr
 void transport_link_close(struct transport_link *link); /* NULL is accepted */
 void *transport_link_arg(const struct transport_link *link);
 /* The proven identity at the other end, NULL while not connected. Borrowed until the next change. */
-const struct secure_identity *transport_link_peer(const struct transport_link *link);
+const struct peer_identity *transport_link_peer(const struct transport_link *link);
 
 /* Queues a message (copied). SENT (may be NULL) is called later, exactly once: true when the kernel has taken
  * the last byte, false when the connection broke before; never before this function returns, not at all when

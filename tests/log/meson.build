@@ -43,6 +43,7 @@ test('log-replica-members', find_program('raft/replica_cluster.py'),
 test('log-replica-strangers', find_program('raft/replica_cluster.py'),
   args: [replica_node, 'recovery', 'strangers'], timeout: 600, is_parallel: false, suite: 'log')
 test('log-replica-protocol', seeded, args: [executable('test_log_replica_proto', 'raft/replica_proto.c', dependencies: replica_dep)], suite: 'log')
+test('log-channel', executable('test_log_channel', 'raft/channel.c', dependencies: [replica_dep, criterion_dep]), suite: 'log')
 # A simulated crash abandons a server's memory by design: leaks are no finding there.
 crashes_env = environment({'ASAN_OPTIONS': 'detect_leaks=0'})
 # The guard's judges: random schedules with it, without it (which must fail, and does so by the test's own word), and two by hand.

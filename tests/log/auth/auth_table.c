@@ -80,10 +80,6 @@ static void make_keys(void)
 	CHECK(strncmp(slurp("c.pub"), text, 64) == 0);
 	memset(text, '0', 64); /* a point of small order */
 	CHECK(auth_public_parse(text, key) == MU_ESYNTAX);
-	uint8_t one[32], two[32];
-	auth_peer_key(cluster.cluster_secret, one);
-	auth_peer_key(agent.node_secret, two);
-	CHECK(memcmp(one, two, 32) != 0 && memcmp(one, cluster.cluster_secret, 32) != 0);
 }
 
 static void bad_key_files(void)

@@ -66,7 +66,7 @@ class Node:
             [NODE, self.name, self.dir, self.address, key or self.cluster.key]
             + ["%s=%s" % (f.name, f.address) for f in founders],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1,
-            env=dict(os.environ, **self.cluster.env, **(env or {})))
+            env={**os.environ, **self.cluster.env, **(env or {})})
         self.reader = threading.Thread(target=self.read, args=(self.proc,), daemon=True)
         self.reader.start()
         return self
@@ -394,11 +394,15 @@ def strangers():
         odd = next(n for n in c.nodes if n is not lead)
         odd.kill()
         odd.start(key="wrong key")
-        wait("the wrong key is refused", lambda: any("key" in l for n in c.nodes for l in n.lines))
+        wait("the wrong key is refused", lambda: all(any("cluster.secret" in l for l in n.lines) for n in c.nodes))
         c.put(300, lead)
         if int(odd.status()["pos"]) > 300:
             raise Fail("a controller with a wrong key follows")
         host, port = lead.address.split(":")
+        for plain, remedy in ((b"GET / HTTP/1.0\r\n\r\n", "SlurmctldPort"), (b"MUSTPR01" + bytes(232), "upgrade that controller")):
+            with socket.create_connection((host, int(port))) as s:
+                s.sendall(plain)
+                wait("a plain peer is refused", lambda: any("from 127.0.0.1: it does not speak TLS" in l and remedy in l for l in lead.lines))
         socks = []
         for i in range(100):
             s = socket.create_connection((host, int(port)))

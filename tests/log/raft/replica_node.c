@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -411,7 +412,11 @@ int main(int argc, char **argv)
 	c.name = argv[1];
 	c.dir = n.dir = argv[2];
 	c.listen = argv[3];
-	mu_hash_bytes(argv[4], strlen(argv[4]), (struct mu_hash *)c.cluster_key);
+	struct mu_hash seed;
+	uint8_t public_key[crypto_sign_PUBLICKEYBYTES], secret[crypto_sign_SECRETKEYBYTES];
+	mu_hash_bytes(argv[4], strlen(argv[4]), &seed);
+	crypto_sign_seed_keypair(public_key, secret, seed.b);
+	c.cluster_secret = secret;
 	c.found = argc > 5;
 	for (int i = 5; i < argc && c.founders < LOG_MEMBERS_MAX; i++) {
 		struct log_member *m = &c.founder[c.founders++];

@@ -69,13 +69,10 @@ static void handshakes(void)
 {
 	static struct pair p;
 	uint8_t key[32] = {1, 2, 3}, other[32] = {1, 2, 4};
-	p.a = (struct secure_identity){
-	    .cluster = {9}, .generation = 3, .id = 77, .purpose = 2, .name = "a", .address = "1.2.3.4:5"};
+	p.a = (struct secure_identity){.id = 77, .name = "a"};
 	p.b = (struct secure_identity){.id = 78, .name = "b"};
 	CHECK(shake(&p, key, key, 0, 0) == 0);
-	CHECK(p.seen_a.id == 77 && p.seen_a.generation == 3 && p.seen_a.purpose == 2 &&
-	      p.seen_a.cluster[0] == 9);
-	CHECK(!strcmp(p.seen_a.name, "a") && !strcmp(p.seen_a.address, "1.2.3.4:5") && p.seen_b.id == 78);
+	CHECK(p.seen_a.id == 77 && !strcmp(p.seen_a.name, "a") && p.seen_b.id == 78);
 	CHECK(shake(&p, key, other, 0, 0) == 1);
 	p.a.id = 0; /* nobody */
 	CHECK(shake(&p, key, key, 0, 0) == 1);
