@@ -141,9 +141,9 @@ def bench_fault_elections(bench):
 
 def time_failover(c):
     victim, began = c.leader(), time.monotonic()
-    c.kill(victim)
-    failed = submit(c, None, "-H", "--wrap", "true")
-    took = time.monotonic() - began
+    with c.dying(victim):
+        failed = submit(c, None, "-H", "--wrap", "true")
+        took = time.monotonic() - began
     c.start(victim)
     c.check_equal(60)
     time.sleep(1)

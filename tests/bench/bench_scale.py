@@ -150,9 +150,9 @@ def bench_scale_failover(bench):
         bench.row("nodes down after the submissions, before the failover", down, "nodes", target=0, timeout_s=timeout)
         harness.wait_until("all nodes to respond", 120, lambda: count_nodes(commands, "-r", "-t", "idle") == nodes, 0.5)
         leader, began = cluster.leader(), time.perf_counter()
-        cluster.kill(leader)
-        commands.run("sbatch", "-H", "--wrap", "true")
-        took = time.perf_counter() - began
+        with cluster.dying(leader):
+            commands.run("sbatch", "-H", "--wrap", "true")
+            took = time.perf_counter() - began
         while time.perf_counter() - began < took + timeout * 1.2:
             time.sleep(1)
             harness.equal(count_nodes(commands, "-t", "down"), 0, "nodes that are down after the failover")

@@ -397,6 +397,14 @@ class Cluster:
     def kill(self, name):
         local.kill(self.c, name)
 
+    @contextlib.contextmanager
+    def dying(self, name):
+        """As kill, but the block runs right after the signal, so that it can time a failover."""
+        pid = local.signal_daemon(self.c, name, signal.SIGKILL, "down")
+        yield
+        local.wait_gone(self.c, name, pid, 10)
+        local.wait_unsupervised(self.c, name)
+
     def stop(self, name):
         local.stop(self.c, name)
 
