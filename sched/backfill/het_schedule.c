@@ -409,6 +409,22 @@ static bool fits_without_victims(void *arg, const struct mu_bits *nodes, int64_t
 	return true;
 }
 
+static bool is_over_limit(void *arg, int64_t wait_usec)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	const struct het *h = arg;
+	struct het trial = *h;
+
+	trial.reason = REASON_None;
+	trial.v = mu_arena_dup(h->c->arena, h->v, h->count * sizeof(*h->v));
+	trial.order = mu_arena_reserve(h->c->arena, h->count * sizeof(void *));
+	for (uint32_t k = 0; k < h->count; k++) {
+		trial.order[k] = trial.v + (h->order[k] - h->v);
+		add_placed_nodes(&h->v[k], &nodes);
+	}
+	return !fits_without_victims(&trial, &nodes, wait_usec, &nodes) && trial.reason;
+}
+
 static bool is_placed_in_first_partitions(const struct het *h)
 {
 	for (const struct component *m = h->v; m < h->v + h->count; m++)
@@ -430,7 +446,7 @@ static enum sch_preemption preempt(struct het *h)
 	struct sch_cycle *c = h->c;
 	struct sch_preemptor *who = mu_arena_reserve(c->arena, h->count * sizeof(*who));
 	struct sch_victim_search search = {
-	    who, h->count, h->scope, .frees_limits = h->frees_limits, .fits = fits_without_victims, .arg = h};
+	    who, h->count, h->scope, .frees_limits = h->frees_limits, fits_without_victims, is_over_limit, h};
 	struct sch_victims victims;
 
 	if (sch__cycle_plans(c, h->leader).claims || (!c->st->config.backfill && waits_behind(h)))

@@ -721,7 +721,7 @@ static bool search_cheapest_nodes(struct sch_cycle *c, const struct sch_victim_s
 	return false;
 }
 
-bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret)
+static bool search_all(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret)
 {
 	const struct sch_request *request = search->who->request;
 	uint32_t first_count = SPARE_NODES + request->least.nodes + request->least.nodes / 2;
@@ -737,4 +737,31 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 			return false;
 	}
 	return search_list(c, search, candidates_on(c, search, NULL), search->with_room, ret);
+}
+
+/* An account that loses a run uses less, and so may keep more idle by its LendTRES. A borrower could then not start, and would
+ * preempt the same jobs again when they have returned. */
+static bool end_loan(struct sch_cycle *c, const struct sch_victim_search *search,
+		     const struct sch_victims *victims)
+{
+	struct sch_observer *observer = c->observer;
+
+	if (!c->ledger || !c->ledger->tree->has_limits || search->frees_limits || search->takes_any ||
+	    !victims->gone_usec)
+		return false;
+	size_t trial = sch__journal_begin(&c->journal);
+
+	for (uint32_t i = 0; i < victims->count; i++)
+		sch__remove_victim(c, victims->v[i], SCH_FROM_NODES_AND_LIMITS);
+	c->observer = NULL; /* It takes the first trial after a search for victims as the result. */
+	bool is_refused = search->is_over_limit(search->arg, victims->gone_usec - c->now_usec);
+
+	c->observer = observer;
+	sch__journal_rollback(&c->journal, trial);
+	return is_refused;
+}
+
+bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret)
+{
+	return search_all(c, search, ret) && !end_loan(c, search, ret);
 }

@@ -8,7 +8,8 @@
  *
  * On all but the smallest clusters, the candidates are first those on a few of the cheapest nodes (victim_nodes.h).
  *
- * With quotas, a result has no job that is safe on another account's homes (sch__may_take). */
+ * With quotas, a result has no job that is safe on another account's homes (sch__may_take), and it does not make a
+ * lender withdraw the loan on which the job would start. */
 #ifndef SCHED_BACKFILL_VICTIMS_H
 #define SCHED_BACKFILL_VICTIMS_H
 
@@ -29,6 +30,8 @@ struct sch_victim_search {
 	/* Whether the job fits on NODES as the rooms are, if the victims take WAIT_USEC to leave. If so, it adds the
 	 * nodes that it would get to RET_USED. */
 	bool (*fits)(void *arg, const struct mu_bits *nodes, int64_t wait_usec, struct mu_bits *ret_used);
+	/* Whether a limit or quota would now refuse the job on those nodes. It must leave the result of FITS as it is. */
+	bool (*is_over_limit)(void *arg, int64_t wait_usec);
 	void *arg;
 	const struct mu_bits *with_room; /* victims can make room on no other nodes; NULL: not known */
 	const struct mu_bits *also_on;	 /* further nodes whose jobs may help; may be NULL */

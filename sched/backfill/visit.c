@@ -223,6 +223,18 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 	return v->picks > 0;
 }
 
+static bool is_over_limit(void *arg, int64_t wait_usec)
+{
+	struct visit *v = arg;
+	struct sch_scope later = *v->scope;
+	struct sch_placement p = v->p;
+
+	later.wait_usec = wait_usec;
+	sch__hide_reserved(v->c, NULL, v->c->now_usec + wait_usec + length_of(v));
+	v->is_refused = sch__place_on_picks(v->c, &later, &p, v->picks) == SCH_OVER_LIMIT;
+	return v->is_refused;
+}
+
 /* A job that may also end safe jobs of its own account can have other nodes in place of the homes that those give up. POSSIBLE are
  * the nodes of ROOM that could be its homes as things are. */
 static bool find_victims_beyond_homes(const struct visit *v, struct sch_victim_search search,
@@ -271,28 +283,6 @@ static bool find_victims_on_homes(const struct visit *v, struct sch_victim_searc
 	       find_victims_beyond_homes(v, search, room, &nodes, ret);
 }
 
-/* An account that loses a run uses less, and so may keep more idle by its LendTRES. A borrower could then not start. */
-static bool victims_end_loan(const struct visit *v, const struct sch_scope *later,
-			     const struct sch_victims *victims)
-{
-	struct sch_cycle *c = v->c;
-	struct sch_observer *observer = c->observer;
-	struct sch_placement p = v->p;
-
-	if (!c->ledger || !c->ledger->tree->has_limits || v->frees_limits || !victims->gone_usec)
-		return false;
-	size_t trial = sch__journal_begin(&c->journal);
-
-	for (uint32_t i = 0; i < victims->count; i++)
-		sch__remove_victim(c, victims->v[i], SCH_FROM_NODES_AND_LIMITS);
-	c->observer = NULL; /* It takes the first trial after a search for victims as the result. */
-	bool is_refused = sch__place_on_picks(c, later, &p, v->picks) == SCH_OVER_LIMIT;
-
-	c->observer = observer;
-	sch__journal_rollback(&c->journal, trial);
-	return is_refused;
-}
-
 /* Finds victims for one more task, beside the claims that the job has, and its place without them. Takes nothing. */
 static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims *ret)
 {
@@ -301,8 +291,8 @@ static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims 
 	const struct sch_job *job = v->p.job;
 	const struct sch_rights *rights = &v->scope->rights;
 	struct sch_preemptor who = {job, v->p.request};
-	struct sch_victim_search search = {&who,    1, v->scope, length_of(v), .fits = fits_without_victims,
-					   .arg = v};
+	struct sch_victim_search search = {
+	    &who, 1, v->scope, length_of(v), .fits = fits_without_victims, is_over_limit, v};
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 	/* Where a job has a block to itself, victims on the nodes without room may help, too. */
 	bool knows_room = !who.request->need.blocks_guarded;
@@ -326,8 +316,7 @@ static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims 
 	if (found && !v->is_trial) {
 		later.wait_usec = ret->gone_usec ? ret->gone_usec - c->now_usec : 0;
 		sch__hide_reserved(c, NULL, c->now_usec + later.wait_usec + search.length_usec);
-		v->is_refused = victims_end_loan(v, &later, ret) ||
-				sch__place_on_picks(c, &later, &v->p, v->picks) != SCH_FITS;
+		v->is_refused = sch__place_on_picks(c, &later, &v->p, v->picks) != SCH_FITS;
 	}
 	sch__journal_rollback(&c->journal, trial);
 	return found && !v->is_refused;
