@@ -60,7 +60,7 @@ sched_src = files(
     'record/job_rare.c', 'record/packed_map.c', 'record/recovery_row.c', 'record/released_options.c', 'record/timeline_cache.c',
     'recurring/cron_access.c', 'recurring/crontab.c', 'recurring/shared_row.c', 'recurring/trigger.c', 'recurring/trigger_watch.c',
     'select/awake.c', 'select/blocks.c', 'select/choose.c', 'select/company.c', 'select/filter.c',
-    'select/gpu_select.c', 'select/gpu_types.c', 'select/gres_totals.c', 'select/license_gaps.c', 'select/need.c',
+    'select/gpu_select.c', 'select/gpu_types.c', 'select/gres_totals.c', 'select/license_line.c', 'select/need.c',
     'select/place.c', 'select/share_timeline.c', 'select/sockets.c', 'select/timeline.c',
     'select/line_search.c', 'select/pack.c', 'select/timeline_update.c', 'select/veil.c', 'select/weights.c',
     'state/access.c', 'state/account.c', 'state/array.c', 'state/cluster.c', 'state/demand.c', 'state/depend_index.c', 'state/digest.c',

@@ -16,6 +16,7 @@
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/gpu_types.h"
+#include "sched/select/license_line.h"
 #include "sched/select/veil.h"
 #include "sched/state/demand.h"
 #include "sched/state/job_ids.h"
@@ -798,6 +799,11 @@ static void take_node(struct sch_cycle *c, const struct sch_placement *p, const 
 		sch__guest_add(&c->overlay, n, p->job, need->part, sch__row_cpus(row, c->arena), c->arena);
 }
 
+static void give_licenses_back(void *arg)
+{
+	(*(struct sch_line_lic **)arg)->is_out = true;
+}
+
 void sch__take(struct sch_cycle *c, const struct sch_placement *p)
 {
 	struct sch_line *line = sch__cycle_line(c);
@@ -813,8 +819,10 @@ void sch__take(struct sch_cycle *c, const struct sch_placement *p)
 		tasks -= row->tasks;
 		take_node(c, p, p->pick[i].node, row, end);
 	}
-	sch__journal_save(&c->journal, &line->lic, sizeof(void *));
-	sch__line_lic(line, p->job, c->now_usec, c->now_usec + sch__span(limit_of(p)), NULL);
+	struct sch_line_lic *licenses = sch__line_lic(line, p->job, c->now_usec, c->now_usec + sch__span(limit_of(p)), NULL);
+
+	if (licenses)
+		sch__journal_add(&c->journal, give_licenses_back, (const void *)&licenses, sizeof(void *));
 }
 
 void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t count)

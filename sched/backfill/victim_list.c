@@ -10,6 +10,7 @@
 #include "sched/job/preempt.h"
 #include "sched/policy/borrowing.h"
 #include "sched/policy/homes.h"
+#include "sched/select/license_line.h"
 #include "sched/select/occupants.h"
 #include "sched/state/account.h"
 #include "sched/state/checkpoint.h"
@@ -110,16 +111,11 @@ static void set_under_limits(struct sch_cycle *c, const struct sch_victim *v, bo
 
 		if (i && v->held[i - 1].job == job)
 			continue;
-		int64_t end_usec = 0;
-
 		if (job->state == JOB_RUNNING) {
 			sch__credit_running(c, job, is_removed ? 1 : -1);
 			c->steps += STEPS_PER_CREDIT;
-			end_usec = sch__line_end_usec(job);
 		}
-		for (struct sch_line_lic *l = sch__rare(job)->licenses ? c->line->lic : NULL; l; l = l->next)
-			if (l->job == job && !l->plan)
-				l->until_usec = is_removed ? 0 : sch__after_now(c, end_usec);
+		sch__line_lift_licenses(c->line, job, is_removed);
 	}
 }
 

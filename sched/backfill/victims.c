@@ -8,6 +8,7 @@
 #include "sched/backfill/observer.h"
 #include "sched/backfill/victim_nodes.h"
 #include "sched/job/preempt.h"
+#include "sched/select/license_line.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 

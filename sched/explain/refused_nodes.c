@@ -7,6 +7,7 @@
 #include "sched/explain/trial.h"
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
+#include "sched/select/license_line.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"

@@ -5,7 +5,7 @@
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/gpu_types.h"
-#include "sched/select/license_gaps.h"
+#include "sched/select/license_line.h"
 #include "sched/select/place.h"
 
 enum {
@@ -80,6 +80,7 @@ struct sweep {
 	uint32_t unit, nodes_in_units; /* nodes count only in groups of UNIT on one leaf; 0: all count */
 	/* Failed selections: */
 	uint32_t failures;
+	bool has_kept_licenses; /* the last one lacked licenses for a reason that sch__license_gap leaves out */
 	uint64_t until_steps;
 	int64_t spacing_usec, spacing_end_usec, skip_until_usec;
 };
@@ -308,8 +309,10 @@ static void skip_until(struct sweep *w, int64_t usec)
 static void note_failure(struct sweep *w, int64_t at_usec)
 {
 	struct sch_start_range rest = {at_usec, w->range->before_usec, w->range->length_usec};
+	int64_t gap = sch__license_gap(w->line, w->search->view, &rest);
 
-	skip_until(w, sch__license_gap(w->line, w->search->view, &rest));
+	skip_until(w, gap);
+	w->has_kept_licenses = gap == at_usec && !sch__line_licences(w->line, w->search->view, at_usec, at_usec + rest.length_usec);
 	w->failures++;
 	if (w->failures == FAILURES_BEFORE_SKIP)
 		skip_until(w, first_without_plans(w, at_usec));
@@ -323,12 +326,15 @@ static void note_failure(struct sweep *w, int64_t at_usec)
 /* Licenses and exclusive blocks also become free when nothing changes on the nodes that offer. */
 static bool depends_on_other_nodes(const struct sweep *w)
 {
-	return w->search->view->licenses || w->search->need->blocks_guarded;
+	return w->has_kept_licenses || w->search->need->blocks_guarded;
 }
 
 static int64_t next_time(struct sweep *w, int64_t after_usec)
 {
 	int64_t next = next_change(w);
+
+	if (w->skip_until_usec > after_usec)
+		return MU_MIN(next, w->skip_until_usec);
 	int64_t moment =
 	    depends_on_other_nodes(w) && offers_suffice(w) ? sch__line_after(w->line, after_usec) : 0;
 
@@ -366,7 +372,7 @@ static int64_t sweep_offers(struct sweep *w)
 	int64_t untried = 0; /* the latest time so far that is worth a selection */
 
 	for (int64_t at = next_change(w), next; at < before && w->skip_until_usec < before; at = next) {
-		if (advance(w, at) || depends_on_other_nodes(w))
+		if (advance(w, at) || at == w->skip_until_usec || depends_on_other_nodes(w))
 			untried = at;
 		if (w->pick_count)
 			return at;

@@ -9,17 +9,15 @@
 #include "proto/base/map_walk.h"
 #include "sched/select/gpu_select.h"
 #include "sched/select/gpu_types.h"
-#include "sched/select/license_gaps.h"
+#include "sched/select/license_line.h"
 #include "sched/select/place.h"
 #include "sched/select/reserved_use.h"
 #include "sched/select/share_timeline.h"
 #include "sched/select/timeline.h"
 #include "sched/state/held_nodes.h"
 #include "sched/state/het_lookup.h"
-#include "sched/state/licence.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
-#include "sched/state/recovery.h"
 #include "sched/state/resv.h"
 #include "sched/state/resv_index.h"
 #include "sched/state/room.h"
@@ -145,118 +143,6 @@ void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struc
 			sch__use_drop_drained(n, entry, row->gres[i]->index[k], &e->use);
 	}
 	add_time(line, e->at_usec);
-}
-
-/* ---- licences ---- */
-
-/* A job that is completing or past its limit has its licenses until it is gone. */
-static void running_licenses(struct sch_line *line)
-{
-	struct mu_map_walk walk;
-	uint64_t end = 0;
-	if (!line->st->lics.count)
-		return;
-	mu_map_walk_from_u64(&walk, &line->st->running, 0);
-	for (const struct sch_job *j; (j = mu_map_walk_next_u64(&walk, &end));)
-		sch__line_lic(line, j, 0, (int64_t)end > line->now_usec ? (int64_t)end : line->now_usec + 1, NULL);
-	mu_map_walk_from_u64(&walk, &line->st->ending, 0);
-	for (const struct sch_job *j; (j = mu_map_walk_next_u64(&walk, &end));)
-		if (sch__holds_licenses(line->st, j))
-			sch__line_lic(line, j, 0, line->now_usec + 1, NULL);
-}
-
-void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_usec, int64_t until_usec,
-		   const struct sch_plan *plan)
-{
-	if (!sch__rare(j)->licenses)
-		return;
-	struct sch_line_lic *l = mu_arena_alloc(line->arena, sizeof(*l));
-	*l = (struct sch_line_lic){
-	    .next = line->lic, .job = j, .from_usec = from_usec, .until_usec = until_usec, .plan = plan};
-	line->lic = l;
-	if (2 * ++line->lic_count > line->lic_changes_cap) {
-		line->lic_changes_cap = 4 * line->lic_count;
-		line->lic_changes = mu_arena_reserve(line->arena, line->lic_changes_cap * sizeof(line->lic_changes[0]));
-	}
-}
-
-struct lic_span {
-	struct sch_line *line;
-	const struct sch_view *view;
-	int64_t from, until;
-};
-
-/* Whether J resumes and keeps its licenses from the job that looks (sched/fault/resume.h). */
-static bool keeps_licenses(const struct lic_span *s, const struct sch_job *j)
-{
-	return j->run && j->run->recovery.keep_until_usec > s->from && sch__plan_group(j) != s->view->group;
-}
-
-/* The most that is in use, beginning with USED, over the first COUNT of line->lic_changes. */
-static int64_t peak_use(struct sch_line *line, uint32_t count, int64_t used)
-{
-	int64_t peak = used;
-
-	sch__sort_license_changes(line->lic_changes, count);
-	for (uint32_t i = 0; i < count; i++) {
-		used += line->lic_changes[i].count;
-		if (used > peak)
-			peak = used;
-	}
-	return peak;
-}
-
-/* The most that is taken at any moment of the span. What suspended jobs have is never given back. */
-static uint64_t lic_taken(void *arg, const struct sch_lic_ask *ask)
-{
-	struct lic_span *s = arg;
-	struct sch_line *line = s->line;
-	const struct sch_lic *lic = mu_map_get(&line->st->lics, ask->name, ask->len);
-	int64_t used = lic ? (int64_t)lic->used : 0;
-	struct sch_lic_reader reader = {.ask = ask};
-	uint32_t changes = 0;
-	bool rises = false;
-
-	for (const struct sch_job *j = sch__keeper_next(line->st, NULL); j; j = sch__keeper_next(line->st, j))
-		if (keeps_licenses(s, j) && !sch__holds_licenses(line->st, j))
-			used += sch__lic_of(j, ask);
-	for (const struct sch_line_lic *l = line->lic; l; l = l->next, ++*line->steps) {
-		if (l->dead || keeps_licenses(s, l->job))
-			continue;
-		if (l->plan && (l->from_usec >= s->until || !sch__respects(s->view, l->plan)))
-			continue;
-		int64_t has = sch__lic_read(&reader, l->job);
-
-		if (!l->from_usec) /* It is running, and so it is part of lic->used. */
-			used -= has;
-		if (!has || l->until_usec <= s->from)
-			continue;
-		if (l->plan && l->from_usec > s->from) {
-			line->lic_changes[changes++] = (struct sch_lic_change){l->from_usec, has};
-			rises = true;
-		} else {
-			used += has;
-		}
-		if (l->until_usec < s->until)
-			line->lic_changes[changes++] = (struct sch_lic_change){l->until_usec, -has};
-	}
-	if (rises)
-		used = peak_use(line, changes, used);
-	return used > 0 ? (uint64_t)used : 0;
-}
-
-bool sch__line_licences(struct sch_line *line, const struct sch_view *view, int64_t from_usec,
-			int64_t until_usec)
-{
-	if (!view->licenses)
-		return true;
-	struct sch_view own = *view;
-	struct lic_span s = {line, &own, from_usec, until_usec};
-
-	/* A late claim moves the plans on its nodes, but preemption has freed no licenses for it. A reclaim has. */
-	if (own.plans == SCH_SEE_CLAIMS && !line->st->accounts.quotas)
-		own.plans = SCH_SEE_UNLESS_OUTRANKED;
-	return sch__lic_fits(line->st, view->licenses, view->resv, from_usec, until_usec, lic_taken, &s);
 }
 
 /* ---- the deltas of one node ---- */
@@ -719,7 +605,7 @@ void sch__line_init(struct sch_line *line, const struct sch_overlay *rooms, stru
 	line->spans = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(line->spans[0]));
 	line->order = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(line->order[0]));
 	add_time(line, line->now_usec + 1);
-	running_licenses(line);
+	sch__line_load_licenses(line);
 	load_plans(line);
 }
 

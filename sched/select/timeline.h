@@ -47,8 +47,8 @@ struct sch_line_lic {
 	struct sch_line_lic *next;
 	const struct sch_job *job;
 	const struct sch_plan *plan;
-	int64_t from_usec, until_usec;
-	bool dead;
+	int64_t from_usec, until_usec; /* FROM_USEC is 0 for a job that runs in the state */
+	bool is_out;		       /* it does not count, as in a trial without the job */
 };
 
 struct sch_line {
@@ -59,7 +59,7 @@ struct sch_line {
 	struct sch_line_end **ends;   /* by rank */
 	struct sch_line_span **spans; /* by rank */
 	struct sch_line_order *order; /* by rank */
-	struct sch_line_lic *lic;
+	struct sch_line_lic *lic; /* see license_line.h */
 	const struct sch_timeline_cache *cache; /* of State, without ROOMS */
 	uint64_t *steps;
 	uint64_t *setup_steps; /* if not NULL, also counts the work that every new timeline repeats */
@@ -81,8 +81,7 @@ struct sch_line {
 	/* Memory for answers: */
 	struct sch_availability *availability;
 	struct sch_sweep_memory *sweep;
-	struct sch_lic_change *lic_changes; /* two for each of the LIC_COUNT entries that LIC has had */
-	uint32_t lic_count, lic_changes_cap;
+	struct sch_license_profile *licenses;
 	uint16_t *share_times;
 	uint32_t times_cap;
 	struct sch_room peak;
@@ -149,15 +148,10 @@ void sch__line_unplan_job(struct sch_line *line, const struct sch_job *job);
 /* The first of the job's plans; NULL if it has none. */
 struct sch_plan *sch__line_plans(const struct sch_line *line, uint32_t job_id);
 
-/* ---- reservations and licenses ---- */
+/* ---- reservations ---- */
 
 /* Adds the reservations that begin before UNTIL_USEC. The questions below do so themselves. */
 void sch__line_load_resvs(struct sch_line *line, int64_t until_usec);
-/* J has its licenses for the span: by PLAN, or without one because it has started. */
-void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_usec, int64_t until_usec,
-		   const struct sch_plan *plan);
-bool sch__line_licences(struct sch_line *line, const struct sch_view *view, int64_t from_usec,
-			int64_t until_usec);
 
 /* ---- questions ---- */
 

@@ -10,6 +10,7 @@
 #include "sched/state/account.h"
 #include "sched/state/licence.h"
 #include "sched/state/resv.h"
+#include "sched/state/resv_index.h"
 
 /* One "name[:count]" of a list at *text, moved on; false at the end. LEN 0 or COUNT 0: does not read. */
 static bool next_word(const char **text, const char **ret_name, size_t *ret_len, uint32_t *ret_count)
@@ -129,23 +130,28 @@ int sch__lic_check(const struct sch_state *st, const char *text, struct mu_err *
 	return 0;
 }
 
-uint32_t sch__lic_parse(const char *text, struct mu_arena *arena, struct sch_lic_ask **ret)
+uint32_t sch__lic_list(const char *text, struct sch_lic_ask ret[SCH_LICS_PER_JOB])
 {
 	const char *name;
 	size_t len;
 	uint32_t count, n = 0;
-	*ret = mu_arena_alloc(arena, SCH_LICS_PER_JOB * sizeof(**ret));
 	while (n < SCH_LICS_PER_JOB && next_word(&text, &name, &len, &count)) {
 		uint32_t i = 0;
 		if (!len || !count || len > SCH_KEY_MAX)
 			continue;
-		while (i < n && !((*ret)[i].len == len && memcmp((*ret)[i].name, name, len) == 0))
+		while (i < n && !(ret[i].len == len && memcmp(ret[i].name, name, len) == 0))
 			i++;
 		if (i == n)
-			(*ret)[n++] = (struct sch_lic_ask){.name = name, .len = (uint32_t)len};
-		(*ret)[i].count += count;
+			ret[n++] = (struct sch_lic_ask){.name = name, .len = (uint32_t)len};
+		ret[i].count += count;
 	}
 	return n;
+}
+
+uint32_t sch__lic_parse(const char *text, struct mu_arena *arena, struct sch_lic_ask **ret)
+{
+	*ret = mu_arena_alloc(arena, SCH_LICS_PER_JOB * sizeof(**ret));
+	return sch__lic_list(text, *ret);
 }
 
 uint32_t sch__lic_asked(const char *text, const struct sch_lic_ask *ask)
@@ -198,6 +204,8 @@ static uint32_t kept(const struct sch_state *st, const struct sch_lic_ask *ask, 
 		     int64_t from, int64_t until)
 {
 	uint32_t sum = 0;
+	if (!sch__resv_index(st)->has_licenses)
+		return 0;
 	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
 		uint32_t has = sch__lic_asked(r->row->licenses, ask), used = 0;
 		const uint8_t *key = NULL;
@@ -217,15 +225,13 @@ static uint32_t kept(const struct sch_state *st, const struct sch_lic_ask *ask, 
 bool sch__lic_fits(const struct sch_state *st, const char *text, const struct sch_resv *in, int64_t from,
 		   int64_t until, sch_lic_taken taken, void *arg)
 {
-	struct mu_arena arena = {0};
-	struct sch_lic_ask *ask;
-	uint32_t n = sch__lic_parse(text, &arena, &ask);
+	struct sch_lic_ask ask[SCH_LICS_PER_JOB];
+	uint32_t n = sch__lic_list(text, ask);
 	bool ok = true;
 	for (uint32_t i = 0; i < n && ok; i++) {
 		const struct sch_lic *l = find(st, ask[i].name, ask[i].len);
 		uint64_t used = taken ? taken(arg, &ask[i]) : l ? l->used : 0;
 		ok = l && used + l->deficit + kept(st, &ask[i], in, from, until) + ask[i].count <= l->total;
 	}
-	mu_arena_free(&arena);
 	return ok;
 }

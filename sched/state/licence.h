@@ -10,8 +10,9 @@ void sch__lic_config(struct sch_state *st); /* totals, from the configuration an
 uint32_t sch__lic_deficit(const struct sch_state *st, const char *name, const Mu__ResourceRecord *r);
 void sch__lic_free(struct sch_state *st);
 int sch__lic_check(const struct sch_state *st, const char *text, struct mu_err *err);
+uint32_t sch__lic_list(const char *text, struct sch_lic_ask ret[SCH_LICS_PER_JOB]); /* names borrowed */
 uint32_t sch__lic_parse(const char *text, struct mu_arena *arena,
-			struct sch_lic_ask **ret); /* names borrowed */
+			struct sch_lic_ask **ret); /* the same, in ARENA */
 uint32_t sch__lic_of(const struct sch_job *j, const struct sch_lic_ask *ask);
 
 /* For asking many jobs about one license. Most of them have the same text, which is then parsed only once. */

@@ -32,6 +32,8 @@ struct sch_resv_index *sch__resv_index(const struct sch_state *st)
 		    (struct sch_resv_entry){floats ? INT64_MIN : row->start_usec, r};
 		if (row->n_cores)
 			index->has_cores = true;
+		if (row->licenses && *row->licenses)
+			index->has_licenses = true;
 		if (row->active && row->flags & RESV_FLAG_MAGNETIC)
 			index->has_active_magnetic = true;
 	}

@@ -15,7 +15,7 @@ struct sch_resv_entry {
 
 struct sch_resv_index {
 	bool has_cores; /* some reservation holds parts of nodes */
-	bool has_active_magnetic;
+	bool has_active_magnetic, has_licenses;
 	uint32_t count;
 	struct sch_resv_entry entry[];
 };
