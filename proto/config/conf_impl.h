@@ -19,7 +19,7 @@ enum {
 	CONF__MAX_FILES = 64,	     /* the main one, includes and companions */
 	CONF__MAX_DEPTH = 4,	     /* of includes */
 	CONF__MAX_LINES = 200000,    /* of all files */
-	CONF__MAX_NODES = 65536,     /* as many as Slurm numbers */
+	CONF__MAX_NODES = 100000,    /* as SCH_NODES_MAX */
 	CONF__MAX_PARTITIONS = 1000, /* squeue and sinfo list them all */
 	CONF__MAX_CONTROLLERS = 9,
 	CONF__MAX_PROGRAMS = 64,

@@ -318,7 +318,7 @@ static const struct {
     {"NodeName=m[1-2,2]", "c line 5", "m2", "declared twice"},
     {"NodeName=m[3-1]", "c line 5", "m[3-1]", "runs backwards"},
     {"NodeName=m[1-2", "c line 5", "m[1-2", "does not close"},
-    {"NodeName=m[0-99999]", "c line 5", "m[0-99999]", "more than 65536"},
+    {"NodeName=m[0-100000]", "c line 5", "m[0-100000]", "more than 100000"},
     {"NodeName=,", "c line 5", "\",\"", "at least one node"},
     {"NodeName=m1 CPU=4", "c line 5", "CPU", "did you mean CPUs"},
     {"NodeName=m1 Frobs=4", "c line 5", "Frobs", "unknown NodeName parameter"},
