@@ -18,6 +18,7 @@
 #include "sched/job/evolve_update.h"
 #include "sched/job/het.h"
 #include "sched/job/next_run.h"
+#include "sched/job/preempt.h"
 #include "sched/job/suspend.h"
 #include "sched/fault/node_loss.h"
 #include "sched/fault/released_policy.h"
@@ -682,10 +683,12 @@ static int check_suspend(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 
 static void act_suspend(struct sch_ev *ev, struct sch_job *j)
 {
-	if (ev->event->job_suspend->resume)
+	if (ev->event->job_suspend->resume) {
 		sch__job_resume(ev, j);
-	else
-		sch__job_suspend(ev, j);
+		return;
+	}
+	sch__spare_for_suspension(ev, j);
+	sch__job_suspend(ev, j);
 }
 
 /* ---- requests that name jobs ---- */

@@ -339,6 +339,23 @@ static void spare(struct sch_ev *ev, struct sch_job *const *victims, size_t coun
 		drop_claims_on(ev, &nodes);
 }
 
+void sch__spare_for_suspension(struct sch_ev *ev, struct sch_job *j)
+{
+	const struct sch_run *run = j->run;
+
+	if (!sch__since(ev->st, SCH_LEVEL_HOME_NODES) || !(run->reclaim.due_usec || run->preempt_end_usec))
+		return;
+	struct sch_job *by = sch__job(ev->st, run->reclaim.due_usec ? run->reclaim.by : run->preempted_by);
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+
+	add_nodes_of(ev->st, j, &nodes);
+	if (by) /* Its claim may be on other nodes, if it needs the victim's part of a limit. */
+		add_claims_of(ev, by, &nodes);
+	drop_claims_on(ev, &nodes);
+	if (run->reclaim.due_usec)
+		set_reclaim(ev->st, j, (struct sch_reclaim){0});
+}
+
 static void review_waiting_victims(struct sch_ev *ev)
 {
 	if (sch__since(ev->st, SCH_LEVEL_HOME_NODES)) /* The cycle drops the claims that have lost their homes. */

@@ -53,6 +53,8 @@ int64_t sch__reclaim_least_run_usec(const struct sch_state *st, const struct sch
 int64_t sch__reclaim_protection_usec(uint32_t reclaims, int64_t least_run_usec);
 /* Forgets a reclaim that still waits. J must be out of the indexes (sch__due_clear). */
 void sch__reclaim_withdraw(struct sch_state *st, struct sch_job *j);
+/* An operator is about to suspend J. It then cannot leave in time, so the jobs that wait for it choose their victims again. */
+void sch__spare_for_suspension(struct sch_ev *ev, struct sch_job *j);
 
 /* Forgets the grace time of all components of J, whose script had finished before it began. */
 void sch__preempt_withdraw(struct sch_state *st, struct sch_job *j);
