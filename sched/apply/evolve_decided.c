@@ -413,6 +413,8 @@ static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 	const struct sch_part *part = p->start_usec ? sch__plan_part(ev->st, j) : NULL;
 	if (part && sch__plan_lends(ev->st, j, part, p->start_usec) && sch__plan_binds(ev->st, j, p->start_usec))
 		return true;
+	if (j->plan_claim && sch__since(ev->st, SCH_LEVEL_HOME_NODES)) /* It binds homes, also for the jobs ahead. */
+		return true;
 	return stood || (sch__since(ev->st, SCH_LEVEL_SHARED_GPU_PLANS) && sch__has_shared_gpus(ev->st));
 }
 
