@@ -13,6 +13,7 @@
 #include "sched/state/queue.h"
 
 #define OPEN_ENDED_USEC (SCH_NO_LIMIT_SEC / 2 * SCH_USEC)
+#define REVIEW_USEC (60 * SCH_USEC)
 #define OVERDUE_PERIOD_MIN_USEC (60 * SCH_USEC)
 
 int64_t sch__counted_from(int64_t planned_usec, int64_t now_usec)
@@ -298,6 +299,16 @@ static int64_t next_binding(const struct sch_state *st, int64_t since)
 	return first;
 }
 
+/* The clock alone brings jobs into the backfill window, and their time limits into plans and reservations. That can change
+ * what starts, at moments that only a cycle could tell. */
+static bool is_review_due(const struct sch_state *st, int64_t before_usec)
+{
+	int64_t now = st->cluster->now_usec;
+
+	return sch__since(st, SCH_LEVEL_BUILTIN_REVIEW) && st->pending && now / REVIEW_USEC != before_usec / REVIEW_USEC &&
+	       now - st->cluster->limits_usec >= REVIEW_USEC;
+}
+
 void sch__plans_time(struct sch_state *st, int64_t before_usec)
 {
 	int64_t now = st->cluster->now_usec;
@@ -307,6 +318,10 @@ void sch__plans_time(struct sch_state *st, int64_t before_usec)
 		sch__wake(st);
 	if (next_age_check(st, before_usec) <= now) /* sch__wake would prolong the checks. */
 		st->wake_pos = st->cluster->entries + 1;
+	if (is_review_due(st, before_usec)) {
+		st->wake_pos = st->cluster->entries + 1;
+		SCH_SET(st->cluster, change_pos, st->wake_pos);
+	}
 }
 
 void sch__plans_tick(struct sch_state *st)
