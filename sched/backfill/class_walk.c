@@ -116,6 +116,14 @@ void sch__walk_skip_class(struct sch_class_walk *walk)
 	find_head(walk);
 }
 
+void sch__walk_pass_refused(struct sch_class_walk *walk)
+{
+	if (walk->turn->gets_plans || walk->turn->depends_on_nodes)
+		sch__walk_advance(walk);
+	else
+		sch__walk_skip_class(walk);
+}
+
 void sch__walk_wake(struct sch_class_walk *walk, uint64_t key, bool with_limits)
 {
 	walk->from_key = MU_MAX(walk->from_key, key);

@@ -24,6 +24,9 @@ struct sch_class_turn {
 	uint32_t reason;  /* for which it was refused; REASON_None: it was not */
 	uint64_t version; /* of what was free then */
 	bool gets_plans;  /* some of its jobs might */
+	/* It was refused on the nodes that it chose. That holds only until the slice takes or passes anything, so it does not sleep. */
+	bool depends_on_nodes;
+	uint64_t load_version;
 };
 
 struct sch_class_walk {
@@ -50,6 +53,8 @@ void sch__walk_stop_at(struct sch_class_walk *walk, const struct sch_job *job, u
 void sch__walk_advance(struct sch_class_walk *walk);
 /* The same, and leaves out all further jobs of the head's class. */
 void sch__walk_skip_class(struct sch_class_walk *walk);
+/* One of those two for a head whose class is refused, by what its turn says. */
+void sch__walk_pass_refused(struct sch_class_walk *walk);
 /* Takes up again from KEY on the classes that it has left out; those that wait for a limit only WITH_LIMITS. */
 void sch__walk_wake(struct sch_class_walk *walk, uint64_t key, bool with_limits);
 

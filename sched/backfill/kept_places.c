@@ -76,7 +76,8 @@ static bool keep_place_in(struct sch_cycle *c, struct sch_kept_places *kept, con
 
 	sch__list_add(c, &kept->claims, sch__line_plan(sch__cycle_line(c), &draft));
 	c->has_claims = true;
-	c->settled = false;
+	if (job->submit_pos > c->st->cluster->examined_pos)
+		c->settled = false;
 	sch__charge_claims(c, owner);
 	return true;
 }

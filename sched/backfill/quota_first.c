@@ -236,21 +236,29 @@ static bool family_gets_nothing(const struct round *round, const struct sch_queu
 	return room->is_lacking || prospect == SCH_BARRED;
 }
 
-static bool class_sleeps(const struct round *round, const struct sch_queue *q,
-			 const struct sch_class_turn *turn)
+static bool is_refused(const struct round *round, const struct sch_queue *q, struct sch_class_turn *turn)
 {
 	struct sch_cycle *c = round->c;
 
-	if (!sch__takes_shortcuts(c->st) || !sch__is_time_to_judge(turn) ||
-	    sch__cycle_plans(c, turn->job).claims)
+	if (!sch__takes_shortcuts(c->st) || sch__cycle_plans(c, turn->job).claims)
+		return false;
+	if (turn->depends_on_nodes && !sch__refusal_has_lapsed(c, turn) && turn->version == round->version)
+		return true;
+	turn->depends_on_nodes = false;
+	if (!sch__is_time_to_judge(turn))
 		return false;
 	if (family_gets_nothing(round, q, turn))
 		return true;
 	if (turn->class->jobs.count == 1)
 		return false;
 	struct sch_job witness = sch__witness(c, q, turn, SCH_LEAST_OF_CLASS);
+	enum sch_prospect prospect = foresee(c, &witness, round->kind);
 
-	return sch__rules_out_class(turn, foresee(c, &witness, round->kind));
+	if (!sch__rules_out_class(turn, prospect))
+		return false;
+	sch__note_refusal(c, turn, prospect);
+	turn->version = round->version;
+	return true;
 }
 
 /* A job with a claim may find idle nodes in its place, whatever its class finds. */
@@ -325,8 +333,10 @@ static bool take_turn(struct round *round, uint32_t queue)
 	uint64_t budgeted = c->steps++ - c->setup, freed = c->freed.limits;
 	size_t bytes = c->decision.bytes;
 
-	if (!takes_part(round, q, walk->head) || (walk->turn && class_sleeps(round, q, walk->turn))) {
+	if (!takes_part(round, q, walk->head)) {
 		sch__walk_skip_class(walk);
+	} else if (walk->turn && is_refused(round, q, walk->turn)) {
+		sch__walk_pass_refused(walk);
 	} else {
 		enum result result = serve(c, walk->head, round->kind);
 
@@ -407,8 +417,10 @@ bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news)
 
 	sch__kept_places_init(c, &kept);
 	c->setup = c->steps;
-	if (!has_news && !kept.jobs.count)
+	if (!has_news) {
+		sch__keep_places(c, &kept, UINT64_MAX);
 		return true;
+	}
 	/* Stops and lost nodes change what accounts have borrowed. */
 	if (c->decision.stops.count || c->decision.lost.count || sch__cycle_is_full(c))
 		return false;

@@ -198,6 +198,7 @@ static void judge_class(struct sch_cycle *c, struct sch_queue *q, struct sch_cla
 	turn->gets_plans = outlook.gets_plan;
 	turn->waits_for_limit = outlook.prospect == SCH_BARRED && !outlook.wants_plan;
 	turn->version = version_for(c, turn);
+	sch__note_refusal(c, turn, outlook.prospect);
 }
 
 static bool is_refused(struct sch_cycle *c, struct sch_queue *q, struct sch_class_turn *turn)
@@ -209,7 +210,8 @@ static bool is_refused(struct sch_cycle *c, struct sch_queue *q, struct sch_clas
 		return false;
 	if (job->reason == REASON_None)
 		return false;
-	if (turn->version != version_for(c, turn)) {
+	if (turn->version != version_for(c, turn) || sch__refusal_has_lapsed(c, turn)) {
+		turn->depends_on_nodes = false;
 		turn->version = version_for(c, turn);
 		turn->reason = REASON_None;
 		turn->is_judged = false;
@@ -238,10 +240,7 @@ bool sch__pass_sleeping(struct sch_cycle *c, struct sch_queue *q)
 		return false;
 	if (sch__queue_gives_turns(c, q))
 		sch__pass_waiting_job(c, q, job, turn->reason);
-	if (turn->gets_plans)
-		sch__walk_advance(&q->walk);
-	else
-		sch__walk_skip_class(&q->walk);
+	sch__walk_pass_refused(&q->walk);
 	return true;
 }
 

@@ -92,6 +92,12 @@ bool sch__rules_out_class(const struct sch_class_turn *turn, enum sch_prospect p
 	return prospect != SCH_MAY_START;
 }
 
+void sch__note_refusal(const struct sch_cycle *c, struct sch_class_turn *turn, enum sch_prospect prospect)
+{
+	turn->depends_on_nodes = prospect == SCH_BARRED_ON_ITS_NODES;
+	turn->load_version = c->load_version;
+}
+
 bool sch__is_time_to_judge(const struct sch_class_turn *turn)
 {
 	return !turn->class->key.only_job && (turn->vain_visits & (turn->vain_visits - 1)) == 0;

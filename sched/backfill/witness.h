@@ -15,6 +15,13 @@ struct sch_job sch__witness(struct sch_cycle *c, const struct sch_queue *q, cons
 			    enum sch_witness which);
 /* Whether the PROSPECT of the least job of the class of TURN rules out the others. */
 bool sch__rules_out_class(const struct sch_class_turn *turn, enum sch_prospect prospect);
+/* Notes in TURN that the PROSPECT has ruled them out. */
+void sch__note_refusal(const struct sch_cycle *c, struct sch_class_turn *turn, enum sch_prospect prospect);
+/* Whether that was on nodes which the next job might no longer choose. */
+static inline bool sch__refusal_has_lapsed(const struct sch_cycle *c, const struct sch_class_turn *turn)
+{
+	return turn->depends_on_nodes && turn->load_version != c->load_version;
+}
 /* Whether to try the witnesses of TURN now. A class that they have not ruled out is tried again after twice as many visits. */
 bool sch__is_time_to_judge(const struct sch_class_turn *turn);
 
