@@ -30,10 +30,8 @@ static uint32_t planned_gpus(const struct sch_line *line, const struct sch_node 
 	for (const struct sch_line_span *span = line->spans[n->rank]; span; span = span->next) {
 		const struct sch_plan *plan = span->plan;
 
-		if (!plan || plan->dropped || !span->use.gres || (!plan->claim && span->from_usec > at_usec))
-			continue;
-		for (uint64_t entries = n->gpu_entries; entries; entries &= entries - 1)
-			gpus += span->use.gres[__builtin_ctzll(entries)];
+		if (plan && !plan->dropped && (plan->claim || span->from_usec <= at_usec))
+			gpus += sch__gpus_in_use(n, &span->use);
 	}
 	return (uint32_t)gpus;
 }

@@ -381,6 +381,23 @@ static uint32_t select_among(void *arg, const struct mu_bits *nodes)
 				   : select_beside_running(arg, nodes, NULL);
 }
 
+/* The quick test for each of NODES, until it has found enough. */
+static bool has_nodes_beside_plans(const struct search *s, const struct mu_bits *nodes)
+{
+	const struct sch_minimum *least = &s->p->request->least;
+	struct sch_start_range now = {s->c->now_usec, s->c->now_usec + 1, s->until_usec - s->c->now_usec};
+	struct sch_line *line = sch__cycle_line(s->c);
+	uint32_t found = 0;
+
+	for (uint32_t r = 0, offers; found < least->nodes && (r = mu_bits_next(nodes, r)) != UINT32_MAX;
+	     r++) {
+		sch__node_offers(line, &s->view, least, s->c->st->by_rank[r], &now, &offers);
+		if (offers)
+			found++;
+	}
+	return found == least->nodes;
+}
+
 /* Narrows NODES. */
 static uint32_t select_on_homes(struct search *s, struct mu_bits *nodes)
 {
@@ -391,6 +408,9 @@ static uint32_t select_on_homes(struct search *s, struct mu_bits *nodes)
 	if (has_plain_scope(s->c, s->scope, s->p->job)) /* It has passed the quick test. */
 		mu_bits_and(nodes,
 			    sch__free_nodes(s->c, sch__queue_of(s->c, request->need.part), &request->least));
+	/* The free nodes are mostly claimed, and it costs far more to find those that could be homes. */
+	if (sch__takes_shortcuts(s->c->st) && needs_timeline(s) && !has_nodes_beside_plans(s, nodes))
+		return 0;
 	return sch__choose_on_homes(s->c, &search, nodes);
 }
 
@@ -819,7 +839,8 @@ void sch__take(struct sch_cycle *c, const struct sch_placement *p)
 		tasks -= row->tasks;
 		take_node(c, p, p->pick[i].node, row, end);
 	}
-	struct sch_line_lic *licenses = sch__line_lic(line, p->job, c->now_usec, c->now_usec + sch__span(limit_of(p)), NULL);
+	struct sch_line_lic *licenses =
+	    sch__line_lic(line, p->job, c->now_usec, c->now_usec + sch__span(limit_of(p)), NULL);
 
 	if (licenses)
 		sch__journal_add(&c->journal, give_licenses_back, (const void *)&licenses, sizeof(void *));

@@ -352,8 +352,8 @@ static void find_room(struct sch_cycle *c, const struct sch_quota_holder *leaf, 
 	const struct sch_homes *homes = c->ledger->homes;
 	struct sch_home_budget budget = sch__home_budget(homes, leaf);
 	int64_t spare = MU_MIN(spare_nodes(homes, &budget, waiter), (int64_t)waiter->nodes);
-	struct sch_awaited_homes awaited = {waiter->job, .like = waiter->like,
-					    .spare_share = spare * SCH_WHOLE_NODE};
+	struct sch_awaited_homes awaited = {
+	    .waiter = waiter->job, .like = waiter->like, .spare_share = spare * SCH_WHOLE_NODE};
 	struct room_search s = {c, leaf, waiter, .result = &awaited,
 				.missing = waiter->nodes - (uint32_t)spare};
 
@@ -391,8 +391,9 @@ const struct sch_awaited_homes *sch__awaited_homes(struct sch_cycle *c, const st
 	    SCH_MEMO(c, struct sch_awaited_homes, SCH_ASK_AWAITED_HOMES, waiter->job->id,
 		     (uintptr_t)waiter->request, leaf->index, c->ledger->homes->of[leaf->index].version);
 
-	if (!awaited->waiter)
+	if (!awaited->is_known)
 		find_room(c, leaf, waiter, awaited);
+	awaited->is_known = true;
 	if (!awaited->waiter)
 		return NULL;
 	/* If it has had its turn, then it is not for room that it waits. */

@@ -14,7 +14,8 @@
 
 /* Where and when the waiter of a leaf will have room. */
 struct sch_awaited_homes {
-	const struct sch_job *waiter;
+	bool is_known;
+	const struct sch_job *waiter; /* NULL: it will never have room */
 	int64_t room_usec;	      /* 0: now */
 	struct sch_home_place *place; /* by rank; each has the use of the waiter and of the jobs that stay */
 	uint32_t count;

@@ -417,6 +417,86 @@ static void add_node(struct pricing *pricing, uint32_t rank, struct sch_node_ran
 	}
 }
 
+/* ---- beside the plans ---- */
+
+struct window {
+	struct preemptor p;
+	const struct sch_minimum *least;
+	const struct sch_view *view;
+	int64_t until_usec;
+};
+
+/* Whether the node at RANK has room at AT_USEC, without all victims. */
+static bool has_room_at(struct window *w, uint32_t rank, int64_t at_usec)
+{
+	struct preemptor *p = &w->p;
+	const struct sch_occupants *node = &p->cache->occupants[rank];
+	const struct sch_node *n = p->c->st->by_rank[rank];
+	bool is_home = p->homes && mu_bits_test(p->homes, rank);
+	uint32_t known = mu_bits_test(unknown_nodes(p->c), rank) ? 0 : node->count, jobs = 0;
+	struct sch_amounts free = all_of(p->c, node);
+
+	for (const struct sch_occupant *each = node->v; each < node->v + known; each++) {
+		bool has_ended = at_usec > p->c->now_usec && each->end_usec <= at_usec;
+
+		if (has_ended || is_reclaimable(p, each) || may_preempt_now(p, each, is_home))
+			continue;
+		add_occupant(&free, each, -1);
+		jobs++;
+	}
+	for (const struct sch_line_span *s = p->c->line->spans[rank]; s; s = s->next) {
+		if (!s->plan || at_usec < s->from_usec || s->until_usec <= at_usec ||
+		    !sch__respects(w->view, s->plan))
+			continue;
+		free.cpus -= s->use.share ? 0 : s->use.cpus;
+		free.gpus -= (int64_t)sch__gpus_in_use(n, &s->use);
+		free.mem_mib -= (int64_t)s->use.mem_mib;
+		jobs++;
+	}
+	/* A plan overlaps the jobs that it will preempt. A deficit must not stop a job that needs none. */
+	free.gpus = MU_MAX(free.gpus, INT64_C(0));
+	free.mem_mib = MU_MAX(free.mem_mib, INT64_C(0));
+	return is_enough(w->least, &free, jobs);
+}
+
+static bool has_room_throughout(struct window *w, uint32_t rank)
+{
+	for (const struct sch_line_span *s = w->p.c->line->spans[rank]; s; s = s->next)
+		if (s->plan && s->from_usec < w->until_usec && sch__respects(w->view, s->plan) &&
+		    !has_room_at(w, rank, s->from_usec))
+			return false;
+	return has_room_at(w, rank, w->p.c->now_usec);
+}
+
+bool sch__has_room_beside_plans(struct sch_cycle *c, const struct sch_victim_search *search,
+				const struct sch_view *view, int64_t until_usec)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf memory = {0};
+	const struct sch_request *request = search->who->request;
+	const struct sch_topology *topology = request->need.topology;
+	uint32_t unit = sch__leaf_unit(&request->need, &request->least), found = 0, looks = 0;
+	size_t bytes = (topology->switch_count + 2) * sizeof(uint32_t);
+	uint32_t *on_leaf = unit > 1 ? memset(mu_buf_grow(&memory, bytes), 0, bytes) : NULL;
+	struct window w;
+
+	preemptor_init(c, search->who->job, request->need.part, search->scope->rights.victims, &w.p);
+	w.least = &request->least;
+	w.view = view;
+	w.until_usec = until_usec;
+	sch__cycle_line(c);
+	for (uint32_t r = 0; found < w.least->nodes && (r = mu_bits_next(search->with_room, r)) != UINT32_MAX;
+	     r++, looks++) {
+		if (!has_room_throughout(&w, r))
+			continue;
+		if (!on_leaf)
+			found++;
+		else if (++on_leaf[topology->leaf[r]] % unit == 0)
+			found += unit;
+	}
+	c->steps += looks / NODES_PER_STEP;
+	return found >= w.least->nodes;
+}
+
 /* ---- the cheapest nodes ---- */
 
 /* The nodes of one leaf switch or block that wait for their group to be complete. */

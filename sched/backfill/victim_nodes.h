@@ -14,6 +14,11 @@ bool sch__nodes_without_victims(struct sch_cycle *c, const struct sch_job *job,
 				const struct sch_request *request, enum sch_victim_kind victims,
 				struct mu_bits *ret);
 
+/* False if too few nodes of SEARCH->with_room would have room from now until UNTIL_USEC, even without all victims, beside the
+ * plans that VIEW respects. It stops when it has found enough. */
+bool sch__has_room_beside_plans(struct sch_cycle *c, const struct sch_victim_search *search,
+				const struct sch_view *view, int64_t until_usec);
+
 /* The jobs that PreemptType may let a job preempt, and that no quota guarantees anything. */
 struct sch_lower_jobs {
 	uint64_t count; /* once for each of their nodes */

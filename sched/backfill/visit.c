@@ -183,6 +183,19 @@ static uint32_t choose_until(const struct visit *v, const struct sch_search *sea
 	return choose_among(&timed, search->nodes);
 }
 
+/* Which plans a job that preempts has to respect. Returns until when, if its victims take WAIT_USEC to leave. */
+static int64_t find_preempting_view(const struct visit *v, int64_t wait_usec, struct sch_view *ret)
+{
+	*ret = sch__rights_view(v->c->st, &v->scope->rights, v->p.job, v->q->part, NULL);
+	ret->own = SCH_OWN_CLAIMS;
+	ret->cores_masked = true;
+	if (!is_due(v) || v->scope->rights.goes_first)
+		return v->c->now_usec + wait_usec + length_of(v);
+	/* A plan that is due may count on this preemption, and the plans behind it on theirs. */
+	ret->plans = SCH_SEE_AHEAD;
+	return sch__plan_horizon(v->c, v->p.job, length_of(v));
+}
+
 static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t wait_usec,
 				 struct mu_bits *ret_used)
 {
@@ -190,7 +203,7 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 	struct visit *v = arg;
 	struct sch_cycle *c = v->c;
 	const struct sch_request *request = v->p.request;
-	struct sch_view view = sch__rights_view(c->st, &v->scope->rights, v->p.job, v->q->part, NULL);
+	struct sch_view view;
 	struct sch_search search = {&request->need, &request->least, &nodes, &request->required, &view};
 	int64_t until = c->now_usec + wait_usec + length_of(v);
 
@@ -198,25 +211,16 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 		return false;
 	size_t trial = sch__journal_begin(&c->journal);
 
-	view.own = SCH_OWN_CLAIMS;
-	view.cores_masked = true;
 	sch__hide_reserved(c, NULL, until);
 	mu_bits_copy(&nodes, among);
 	sch__mask_reserved(c, NULL, until, &nodes);
-	/* A plan that is due may count on this preemption, and the plans behind it on theirs. */
-	if (is_due(v) && !v->scope->rights.goes_first) {
-		until = sch__plan_horizon(c, v->p.job, length_of(v));
-		view.plans = SCH_SEE_AHEAD;
-	}
-	v->picks = choose_until(v, &search, until);
+	v->picks = choose_until(v, &search, find_preempting_view(v, wait_usec, &view));
 	if (v->picks && request->need.near && !sch__cpus_are_near(c, &request->need, v->picks))
 		v->picks = 0;
-	if (v->picks && v->frees_limits &&
-	    sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_OVER_LIMIT) {
-		/* A witness may have chosen more homes than the quota fills, where a real job would search on. */
-		if (v->scope->rights.spare_homes != SCH_ANY_HOMES || !sch__is_quota_reason(v->p.reason))
-			v->picks = 0;
-	}
+	/* A witness may have chosen more or other homes than a real job would, so their limits say nothing. */
+	if (v->picks && v->frees_limits && v->scope->rights.spare_homes != SCH_ANY_HOMES &&
+	    sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_OVER_LIMIT)
+		v->picks = 0;
 	sch__journal_rollback(&c->journal, trial);
 	for (uint32_t i = 0; i < v->picks; i++)
 		mu_bits_set(ret_used, c->pick[i].node->rank);
@@ -233,6 +237,20 @@ static bool is_over_limit(void *arg, int64_t wait_usec)
 	sch__hide_reserved(v->c, NULL, v->c->now_usec + wait_usec + length_of(v));
 	v->is_refused = sch__place_on_picks(v->c, &later, &p, v->picks) == SCH_OVER_LIMIT;
 	return v->is_refused;
+}
+
+/* Most searches in a long queue fail for the plans, and the quick test spares those their lists and trials. */
+static bool search_victims(const struct visit *v, const struct sch_victim_search *search,
+			   struct sch_victims *ret)
+{
+	if (search->with_room && sch__takes_shortcuts(v->c->st)) {
+		struct sch_view view;
+		int64_t until_usec = find_preempting_view(v, 0, &view);
+
+		if (!sch__has_room_beside_plans(v->c, search, &view, until_usec))
+			return false;
+	}
+	return sch__victims_find(v->c, search, ret);
 }
 
 /* A job that may also end safe jobs of its own account can have other nodes in place of the homes that those give up. POSSIBLE are
@@ -260,7 +278,7 @@ static bool find_victims_beyond_homes(const struct visit *v, struct sch_victim_s
 	search.with_room = &nodes;
 	search.also_on = &unusable;
 	return sch__homes_among(c, holder, &nodes) + mu_bits_count(&unusable) >= needed &&
-	       sch__victims_find(c, &search, ret);
+	       search_victims(v, &search, ret);
 }
 
 /* Searches on the nodes of ROOM that could be the job's homes. */
@@ -277,7 +295,7 @@ static bool find_victims_on_homes(const struct visit *v, struct sch_victim_searc
 	mu_bits_and(&nodes, room);
 	search.with_room = &nodes;
 	if (sch__homes_among(c, rights->homes, &nodes) >= v->p.request->least.nodes &&
-	    sch__victims_find(c, &search, ret))
+	    search_victims(v, &search, ret))
 		return true;
 	return rights->victims == SCH_BORROWING_AND_LOWER_JOBS &&
 	       find_victims_beyond_homes(v, search, room, &nodes, ret);
@@ -310,7 +328,7 @@ static bool find_victims(struct visit *v, bool frees_limits, struct sch_victims 
 	size_t trial = sch__begin_trial_for(c, job, false);
 	bool found = rights->homes && knows_room && !c->has_idle_victims
 			 ? find_victims_on_homes(v, search, &room, ret)
-			 : sch__victims_find(c, &search, ret);
+			 : search_victims(v, &search, ret);
 	struct sch_scope later = *v->scope;
 
 	if (found && !v->is_trial) {

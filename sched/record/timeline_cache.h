@@ -43,7 +43,7 @@ struct sch_cached_plan {
 /* What a running job has of one node, and what it would lose. A search for victims reads these for many nodes, so they are small. */
 struct sch_occupant {
 	const struct sch_str *qos, *partition;
-	int64_t unsaved_since_usec, exempt_until_usec;
+	int64_t unsaved_since_usec, exempt_until_usec, end_usec;
 	uint32_t mem_mib, cpus;
 	uint32_t size, nodes; /* of the whole job */
 	uint32_t priority;

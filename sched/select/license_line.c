@@ -226,7 +226,8 @@ static int64_t first_gap(struct sch_line *line, const struct sch_view *view, con
 	if (!profile)
 		return INT64_MAX;
 	const struct sch_lic *license = profile->license;
-	int64_t spare = (int64_t)license->total - license->deficit - license->used + profile->lifted - ask->count;
+	int64_t spare =
+	    (int64_t)license->total - license->deficit - license->used + profile->lifted - ask->count;
 	int64_t start = range.from_usec;
 
 	for (; i < profile->count && start < range.before_usec; i++) {

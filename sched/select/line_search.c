@@ -80,7 +80,8 @@ struct sweep {
 	uint32_t unit, nodes_in_units; /* nodes count only in groups of UNIT on one leaf; 0: all count */
 	/* Failed selections: */
 	uint32_t failures;
-	bool has_kept_licenses; /* the last one lacked licenses for a reason that sch__license_gap leaves out */
+	bool
+	    has_kept_licenses; /* the last one lacked licenses for a reason that sch__license_gap leaves out */
 	uint64_t until_steps;
 	int64_t spacing_usec, spacing_end_usec, skip_until_usec;
 };
@@ -312,7 +313,8 @@ static void note_failure(struct sweep *w, int64_t at_usec)
 	int64_t gap = sch__license_gap(w->line, w->search->view, &rest);
 
 	skip_until(w, gap);
-	w->has_kept_licenses = gap == at_usec && !sch__line_licences(w->line, w->search->view, at_usec, at_usec + rest.length_usec);
+	w->has_kept_licenses = gap == at_usec && !sch__line_licences(w->line, w->search->view, at_usec,
+								     at_usec + rest.length_usec);
 	w->failures++;
 	if (w->failures == FAILURES_BEFORE_SKIP)
 		skip_until(w, first_without_plans(w, at_usec));

@@ -7,6 +7,7 @@
 #include "sched/state/account.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/checkpoint.h"
+#include "sched/state/queue.h"
 #include "sched/state/room.h"
 
 enum { CPU_SIZE = SCH_GPU_SIZE / 8 };
@@ -87,6 +88,7 @@ void sch__occupants_add(const struct sch_state *st, struct sch_timeline_cache *c
 	    .partition = job->partition,
 	    .unsaved_since_usec = sch__work_unsaved_since(job),
 	    .exempt_until_usec = job->run->preempt_eligible_usec,
+	    .end_usec = sch__line_end_usec(job),
 	    .mem_mib = (uint32_t)MU_MIN(a->mem_mib, (uint64_t)UINT32_MAX),
 	    .size = (uint32_t)MU_MIN(size, (uint64_t)UINT32_MAX),
 	    .priority = job->priority,

@@ -151,16 +151,13 @@ static struct sch_line_delta delta_of(const struct sch_node *n, const struct sch
 				      bool take)
 {
 	int sign = take ? -1 : 1;
-	uint64_t gpus = 0;
 
-	for (uint64_t entries = use->gres ? n->gpu_entries : 0; entries; entries &= entries - 1)
-		gpus += use->gres[__builtin_ctzll(entries)];
 	return (struct sch_line_delta){.at_usec = at_usec,
 				       .use = use,
 				       .take = take,
 				       .mem_mib = sign * (int64_t)use->mem_mib,
 				       .cpus = use->share ? 0 : sign * (int32_t)use->cpus,
-				       .gpus = sign * (int32_t)gpus,
+				       .gpus = sign * (int32_t)sch__gpus_in_use(n, use),
 				       .jobs = (int8_t)(use->parked ? 0 : -sign),
 				       .exclusive = (int8_t)(use->exclusive ? -sign : 0)};
 }

@@ -155,6 +155,16 @@ void sch__line_load_resvs(struct sch_line *line, int64_t until_usec);
 
 /* ---- questions ---- */
 
+/* The whole GPUs that USE has of N. */
+static inline uint64_t sch__gpus_in_use(const struct sch_node *n, const struct sch_use *use)
+{
+	uint64_t gpus = 0;
+
+	for (uint64_t entries = use->gres ? n->gpu_entries : 0; entries; entries &= entries - 1)
+		gpus += use->gres[__builtin_ctzll(entries)];
+	return gpus;
+}
+
 bool sch__line_sees(const struct sch_view *view, const struct sch_line_span *s, const struct sch_node *n);
 
 static inline bool sch__delta_counts(const struct sch_view *view, const struct sch_line_delta *d,
