@@ -4,8 +4,9 @@
     MUSTER_BENCH_SEED      of the site's jobs; by default a fresh one
     MUSTER_BENCH_BASELINE  see gpu_site.builds; adds that build's times on the large site
 
-A row's time is the median of five calls. Its CPU time is that of the command, the controller and the web server, without the nodes and
-the browser. It is the least of those calls, because the others may include a scheduling cycle or a simulation that all readers share."""
+A row's time is the median of five calls. Its CPU time is the least of those, and is that of the command, the controller and the web
+server, without the nodes and the browser. The log advances before each read, as on a busy site, so that at neither size a cache has the
+answer. A read's CPU time therefore leaves out the controller's core thread."""
 import collections
 import contextlib
 import json
@@ -58,8 +59,6 @@ class Caller:
         self.names["position"] = site.client.get(rest.MUSTER + "trace/%d" % site.names["job"]).ok()["decisions"][0]["position"]
 
     def fill(self, text):
-        if "{past}" in text:
-            self.names["past"] = self.site.new_moment()
         if "{dir}" in text:
             shutil.rmtree(self.names["dir"])
             os.mkdir(self.names["dir"])
@@ -122,18 +121,21 @@ class Caller:
     def prepare(self, row):
         return {table.Command: self.command, table.Route: self.route, table.View: self.view, table.Drmaa: self.drmaa}[type(row)](row)
 
-    def clocks(self):
+    def clocks(self, only_reads):
         commands = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return time.perf_counter(), self.site.servers_cpu() + commands.ru_utime + commands.ru_stime
+        servers = self.site.servers_cpu() - (self.site.core_thread_cpu() if only_reads else 0)
+        return time.perf_counter(), servers + commands.ru_utime + commands.ru_stime
 
-    def measure(self, rows):
+    def measure(self, rows, only_reads):
         """The Figures of each row, by its name. A slow sequence has fewer rounds."""
         samples, began = collections.defaultdict(list), time.monotonic()
         for _ in range(ROUNDS):
             for index, row in enumerate(rows):
-                call, before = self.prepare(row), self.clocks()
+                if only_reads:
+                    self.names["past"] = self.site.new_moment()
+                call, before = self.prepare(row), self.clocks(only_reads)
                 made = call()
-                samples[table.name_of(row)].append([1e3 * (end - start) for end, start in zip(self.clocks(), before)])
+                samples[table.name_of(row)].append([1e3 * (end - start) for end, start in zip(self.clocks(only_reads), before)])
                 if index == 0:
                     self.names["new"] = made
             if time.monotonic() - began > SEQUENCE_SECONDS:
@@ -147,11 +149,11 @@ def measure_site(bench, build, nodes, seed):
     figures, failed, wanted = {}, 0, re.compile(os.environ.get("MUSTER_BENCH_ROWS", ""))
     with interface_site.running(bench, build, nodes, seed) as site, contextlib.ExitStack() as stack:
         caller = Caller(site, stack)
-        for rows in caller.sequences:
+        for rows, only_reads in caller.sequences:
             if not any(wanted.search(table.name_of(row)) for row in rows):
                 continue
             try:
-                figures.update(caller.measure(rows))
+                figures.update(caller.measure(rows, only_reads))
             except harness.Failed as failure:
                 bench.say("%d nodes: %s: %s", nodes, "; ".join(map(table.name_of, rows))[:200], failure)
                 failed += 1

@@ -106,6 +106,7 @@ class Site:
         self.submit_drawn(self.nodes)
         self.names["pending"] = self.submit("--gpus=8 -t60 -A " + ACCOUNT)
         self.names["own"] = self.submit("--gpus=8 -t60", USERS["other"])
+        self.names["held"] = self.submit("-H")
         self.run("muster bench submit -c 16 -n %d" % (self.names["jobs"] - self.count("")))
         self.run("scontrol update nodename=n2 comment=checked")
         self.names["drain"] = self.run("muster audit acts")[-1].split()[0]
@@ -113,12 +114,15 @@ class Site:
     def new_moment(self):
         """A past position that no query has asked about, so that no cache has it."""
         position = self.position()
-        self.run("scontrol update nodename=n3 comment=%d" % position)
+        self.run("scontrol update jobid=%d comment=%d" % (self.names["held"], position))
         return "@%d" % position
 
     def servers_cpu(self):
         """Seconds of the controller's and the web server's threads, also of those that have ended."""
         return sum(time.clock_gettime((~pid << 3) | 2) for pid in self.server_pids)  # clock_getcpuclockid(3)
+
+    def core_thread_cpu(self):
+        return int(pathlib.Path("/proc/{0}/task/{0}/schedstat".format(self.server_pids[0])).read_text().split()[0]) / 1e9
 
     def serve(self):
         self.url, self.token = rest.serve(self.cluster, "--rate=100000"), rest.token_of(self.cluster)

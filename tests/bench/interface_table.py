@@ -17,6 +17,7 @@ Command = collections.namedtuple("Command", "line")
 Route = collections.namedtuple("Route", "method path query body", defaults=("", None))
 View = collections.namedtuple("View", "address")
 Drmaa = collections.namedtuple("Drmaa", "call")
+Sequence = collections.namedtuple("Sequence", "rows only_reads")
 
 NO_SERVICE, NO_HISTORY_SERVER, OFFLINE = "the site has no service", "the site has no history server", "it does not use a running cluster"
 # What is not timed, by the start of its name, and why.
@@ -94,8 +95,8 @@ CHANGES = [
     [LAUNCH % "{tenth_of_nodes}"],
     [LAUNCH % "{nodes}"],
 ]
-# These come last, because their jobs stay in the history.
-MASS_CHANGES = [["muster bench submit -c 16 -p urgent -n {jobs}", "scancel -p urgent"]]
+# This comes last, because its jobs stay in the history.
+MASS_CHANGE = ["muster bench submit -c 16 -p urgent -n {jobs}", "scancel -p urgent"]
 
 JOB = {"hold": True, "current_working_directory": "/", "environment": ["A=b"]}
 SUBMIT = Route("POST", SLURM + "job/submit", body={"script": "#!/bin/sh\n", "job": JOB})
@@ -158,20 +159,20 @@ def views():
 
 
 def sequences(document):
-    """The lists of rows for a server with the OpenAPI DOCUMENT, in the order in which they are timed."""
+    """The Sequences for a server with the OpenAPI DOCUMENT, in the order in which they are timed."""
     changing = {pattern_of(*row[:2]) for rows in ROUTE_CHANGES for row in rows if isinstance(row, Route)}
     reads = [Command(line) for line in READS.splitlines() + [row.line for row in command_table.ROWS if not row.changes]]
     for pattern, path in versions_of(document).items():
         if pattern[0] == "GET" and pattern not in changing:
             path = re.sub(r"v0\.0\.\d+", "v0.0.41", path)
             reads += [Route("GET", path, query) for query in QUERIES.get(path, [""])]
-    return ([[row] for row in reads + views() if not is_left_out(name_of(row))] + [list(map(Command, lines)) for lines in CHANGES]
-            + ROUTE_CHANGES + DRMAA + [list(map(Command, lines)) for lines in MASS_CHANGES])
+    changes = [list(map(Command, lines)) for lines in CHANGES] + ROUTE_CHANGES + DRMAA + [list(map(Command, MASS_CHANGE))]
+    return [Sequence([row], True) for row in reads + views() if not is_left_out(name_of(row))] + [Sequence(rows, False) for rows in changes]
 
 
 def missing(cluster, document):
     """The commands and routes that are neither timed nor in LEFT_OUT."""
-    rows = [row for rows in sequences(document) for row in rows]
+    rows = [row for sequence in sequences(document) for row in sequence.rows]
     timed = {pattern_of(*row[:2]) for row in rows if isinstance(row, Route)}
     routes = [" ".join(pattern) for pattern in versions_of(document) if pattern not in timed]
     commands = command_table.missing(cluster, [row.line for row in rows if isinstance(row, Command)])
