@@ -116,6 +116,8 @@ int cli_open(struct cli *c, struct mu_err *err)
 {
 	int rc;
 
+	if (c->has_conf && !c->local && !c->remote) /* The caller has supplied the configuration. */
+		open_to(c);
 	if (c->has_conf)
 		return 0;
 	if (c->followed)
