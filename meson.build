@@ -39,10 +39,13 @@ portable = get_option('portable')
 # protobuf-c: the vocabulary's wire form; otherwise we would write and fuzz our own encoding.
 pbc_dep = dependency('libprotobuf-c', version: '>=1.4', static: portable)
 protoc_c = find_program('protoc-c')
-# libsodium: BLAKE2b, Ed25519 identities of nodes and cluster, encryption between controllers.
+# libsodium: BLAKE2b, Ed25519 identities of nodes and cluster, encryption of steps' streams.
 sodium_dep = dependency('libsodium', static: portable)
 # libyaml: reads topology.yaml.
 yaml_dep = dependency('yaml-0.1', static: portable)
+# GnuTLS: TLS 1.3 between all hosts, loaded at its first use (log/net/tls_library.h). The controller is linked with it, for the RSA
+# signatures of identity providers' tokens.
+gnutls_dep = dependency('gnutls', version: '>=3.7')
 # munge: the credential that sites already run; proves a user's identity across hosts.
 munge_dep = dependency('munge')
 # lz4: sbcast --compress.
@@ -78,8 +81,6 @@ if with_controller
     rocksdb_dep = declare_dependency(dependencies: rocksdb_deps,
       link_args: ['-Wl,--defsym=arc4random=randombytes_random', gcc_dir / '12/libstdc++.a', gcc_dir / '11/libgcc_eh.a'])
   endif
-  # GnuTLS: checks the RSA signatures of identity providers' tokens. libmicrohttpd needs it too.
-  gnutls_dep = dependency('gnutls')
   # libmicrohttpd: HTTP and TLS for clients that are not trusted.
   microhttpd_dep = dependency('libmicrohttpd', version: '>=0.9.71')
 endif

@@ -200,7 +200,7 @@ static int ask_issuer(struct join *j, Mu__JoinAsk *ask, Mu__Reply **ret, struct 
 	Mu__Request request = MU__REQUEST__INIT;
 	struct auth_keys keys = {.has_public = true};
 	struct client_route route = {.keys = &keys,
-				     .join = &j->token,
+				     .sender.join = &j->token,
 				     .wire = wire_client_new(&address, 1),
 				     .timeout_msec = REQUEST_MSEC};
 	Mu__Reply *reply = NULL;

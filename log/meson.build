@@ -14,13 +14,14 @@ wire_lib = static_library('mu_wire',
     'net/wire.c', 'net/x11_link.c',
     'os/daemon.c', 'os/files.c', 'os/fd_limit.c', 'os/fds.c', 'os/log_queue.c', 'os/nss.c', 'os/offload.c', 'os/spawn.c', 'os/thread.c', 'os/trusted_path.c',
     'auth/auth_discover.c', 'auth/auth_rotation.c', 'auth/auth_store.c', 'auth/auth_box.c', 'auth/user_cache.c',
-    'auth/auth.c', 'auth/auth_join.c', 'auth/auth_keys.c', 'auth/auth_munge.c', 'auth/auth_seen.c', 'auth/auth_session.c', 'auth/auth_token.c', 'auth/auth_user.c',
+    'auth/auth.c', 'auth/auth_join.c', 'auth/auth_keys.c', 'auth/auth_munge.c', 'auth/auth_token.c', 'auth/auth_user.c', 'auth/envelope.c',
+    'previous/key_request.c', 'previous/sealed_box.c', 'previous/sealed_client.c', 'previous/sealed_server.c', 'previous/sealed_token.c',
   ),
   dependencies: [base_dep, pb_dep, sodium_dep, munge_dep], include_directories: root_inc, c_args: separable)
 wire_dep = declare_dependency(link_with: wire_lib, dependencies: [base_dep, pb_dep, sodium_dep, munge_dep],
   include_directories: root_inc)
 # Enrollment and configless operation, for the agent, the commands and the controller.
-client_lib = static_library('mu_client', files('client/client.c', 'client/conf_fetch.c', 'client/conf_files.c', 'client/key_archive.c', 'client/node_line.c', 'client/output_path.c', 'client/srv.c',
+client_lib = static_library('mu_client', files('client/client.c', 'client/conf_fetch.c', 'client/discover.c', 'client/conf_files.c', 'client/key_archive.c', 'client/node_line.c', 'client/output_path.c', 'client/srv.c',
     'client/output_ticket.c', 'client/progress.c', 'client/restore.c', 'client/filter_program.c', 'client/plugin_file.c', 'client/plugstack.c',
     'client/agent_check.c', 'client/job_container.c', 'client/unread_files.c'),
   dependencies: [proto_dep, wire_dep, elf_dep, resolv_dep], include_directories: root_inc,
@@ -49,7 +50,7 @@ endif
 
 # The daemons' client. It is a library of its own, so that commands and the step daemon do not link nng.
 if with_controller or with_node
-  req_client_lib = static_library('mu_req_client', files('net/req_client.c'), dependencies: [wire_dep, nng_dep, threads_dep])
+  req_client_lib = static_library('mu_req_client', files('net/nng_engine.c', 'net/req_client.c'), dependencies: [wire_dep, nng_dep, threads_dep])
   req_client_dep = declare_dependency(link_with: req_client_lib, dependencies: [wire_dep, nng_dep, threads_dep])
   # musterd is both a server and, as a history server, a client.
   wire_server_dep = declare_dependency(dependencies: [wire_server_dep, req_client_dep])
@@ -71,7 +72,7 @@ if with_controller
     include_directories: root_inc)
 endif
 
-# Users' tokens. It is a library of its own, so that only the controller links GnuTLS.
+# Users' tokens. It is a library of its own, so that only the controller is linked with GnuTLS.
 if with_controller
   auth_jwt_lib = static_library('mu_jwt', files('auth/auth_jwt.c', 'auth/auth_provider.c'), dependencies: [wire_dep, gnutls_dep, jansson_dep])
   auth_jwt_dep = declare_dependency(link_with: auth_jwt_lib, dependencies: [wire_dep, gnutls_dep, jansson_dep])

@@ -1,5 +1,5 @@
 /* cli/client/ask.c: one question to any controller. Local sockets first, where the kernel vouches for the user and
- * no credential is needed; else TCP with a MUNGE credential. The request's id lets the same bytes be sent
+ * no credential is needed; else TLS with a MUNGE credential. The request's id lets it be sent
  * again, to any controller, without doing anything twice. */
 #include <assert.h>
 #include <errno.h>
@@ -23,8 +23,8 @@
 #include "log/auth/auth.h"
 #include "log/auth/auth_discover.h"
 #include "log/client/client.h"
+#include "log/client/discover.h"
 #include "log/client/progress.h"
-#include "log/net/stream.h"
 #include "log/net/wire.h"
 #include "log/os/clock.h"
 #include "proto/schema/field_numbers.h"
@@ -209,7 +209,7 @@ static int ask_local(struct cli *c, struct mu_view body, unsigned timeout_msec, 
 	return exchange(c, &(struct client_route){.wire = c->local, .timeout_msec = timeout_msec}, body, ret, err);
 }
 
-/* The key that requests are sealed to: from cluster.pub, or else from a server, through MUNGE. */
+/* The key that servers must prove: from cluster.pub, or else from a server, through MUNGE. */
 static int find_cluster_key(struct cli *c, unsigned timeout_msec, struct mu_err *err)
 {
 	struct auth_keys keys = {0};
@@ -227,7 +227,7 @@ static int find_cluster_key(struct cli *c, unsigned timeout_msec, struct mu_err 
 			       "%s, or unset SLURM_JWT to use MUNGE",
 			       c->conf.key_dir);
 	if (!rc && !keys.has_public)
-		rc = auth_discover(c->remote, c->conf.slurm_user, timeout_msec, keys.cluster_public, err);
+		rc = client_discover(c->remote, c->conf.slurm_user, timeout_msec, keys.cluster_public, err);
 	if (rc == MU_ETIMEOUT && err)
 		err->code = MU_ECONNECT;
 	if (rc)
@@ -237,7 +237,7 @@ static int find_cluster_key(struct cli *c, unsigned timeout_msec, struct mu_err 
 	return 0;
 }
 
-static int ask_sealed(struct cli *c, struct mu_view body, int64_t until_msec, Mu__Reply **ret,
+static int ask_with_key(struct cli *c, struct mu_view body, int64_t until_msec, Mu__Reply **ret,
 		      struct mu_err *err)
 {
 	struct auth_keys keys = {.has_public = true};
@@ -248,7 +248,7 @@ static int ask_sealed(struct cli *c, struct mu_view body, int64_t until_msec, Mu
 
 	memcpy(keys.cluster_public, c->cluster_key, sizeof c->cluster_key);
 	if (caller || bearer.token)
-		route.bearer = &bearer;
+		route.sender.bearer = &bearer;
 	if (caller) {
 		route.send = caller->send;
 		route.arg = caller->arg;
@@ -263,17 +263,17 @@ static int ask_remote(struct cli *c, struct mu_view body, unsigned timeout_msec,
 	int rc = c->has_cluster_key ? 0 : find_cluster_key(c, timeout_msec, err);
 
 	if (!rc)
-		rc = ask_sealed(c, body, until, ret, err);
+		rc = ask_with_key(c, body, until, ret, err);
 	/* During a key rotation, another controller may have our key. */
 	for (unsigned i = 1; i < c->conf.controllers && c->has_cluster_key && (rc == MU_EAUTH || rc == MU_EBUSY); i++) {
 		if (cli_caller())
 			cli_caller()->rotate(cli_caller()->arg);
 		wire_client_rotate(c->remote);
-		rc = ask_sealed(c, body, until, ret, err);
+		rc = ask_with_key(c, body, until, ret, err);
 	}
 	/* A request that was resent after a long wait may have outlived its credential. */
 	if (!rc && (*ret)->code == MU_EAUTH && cli_mono_msec() - start >= TTL_MIN_MSEC && cli_mono_msec() < until)
-		rc = ask_sealed(c, body, until, ret, err);
+		rc = ask_with_key(c, body, until, ret, err);
 	return rc;
 }
 
@@ -282,23 +282,6 @@ static int ask_remote(struct cli *c, struct mu_view body, unsigned timeout_msec,
 static bool worth_another(const Mu__Reply *reply)
 {
 	return reply->code == MU_ENOTLEADER || reply->code == MU_ENOTREADY || reply->has_maybe_accepted;
-}
-
-/* Is anyone listening at all? Without MUNGE nobody can be asked over TCP, but "nobody is there" is the truer
- * answer. */
-static bool anyone_listens(struct cli *c)
-{
-	for (unsigned i = 0; i < c->conf.controllers; i++) {
-		int fd;
-
-		if (stream_connect(mu_arena_printf(&c->arena, "tcp://%s:%u", c->conf.controller[i].addr,
-						   c->conf.controller[i].port),
-				   500, &fd, NULL) == 0) {
-			close(fd);
-			return true;
-		}
-	}
-	return false;
 }
 
 static unsigned msec_until(int64_t until_msec)
@@ -348,8 +331,6 @@ static int ask_round(struct cli *c, struct mu_view body, int64_t began_msec, int
 			mu_fail(err, rc, "%s", mu_strerror(rc));
 		client_name_wait(cli_mono_msec() - began_msec, err);
 	}
-	if (rc == MU_EAUTH && !c->followed && !cli_caller() && !anyone_listens(c))
-		return mu_fail(err, MU_ECONNECT, "%s", mu_strerror(MU_ECONNECT));
 	return rc;
 }
 
@@ -380,7 +361,7 @@ struct attempts {
 	bool explain_wait; /* print the reason, once, if the controllers keep saying that they are not ready */
 };
 
-/* A controller at its limit of requests refuses without a text, and over TCP without a signature. */
+/* A controller at its limit of requests refuses without a text. */
 static bool is_overloaded(const Mu__Reply *reply)
 {
 	return reply->code == MU_EBUSY && (reply->has_retry_msec || !reply->text);
@@ -444,7 +425,13 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 		bool busy = rc ? rc == MU_EBUSY : is_overloaded(*ret);
 		if (busy && back_off(rc ? 0 : (*ret)->retry_msec, refusals++, until))
 			continue;
-		/* A local controller that is being restarted has no socket for a moment. */
+		/* A local controller that is being restarted has no socket for a moment, and this host may have no MUNGE. */
+		if (rc == MU_EAUTH && !c->local && !c->followed && !cli_caller()) {
+			c->remote = wire_client_free(c->remote);
+			open_to(c);
+			if (c->local)
+				continue;
+		}
 		if (rc == MU_ECONNECT && !c->local && !c->followed && cli_mono_msec() + RETRY_MSEC < until) {
 			nanosleep(&(struct timespec){.tv_nsec = RETRY_MSEC * 1000000L}, NULL);
 			c->remote = wire_client_free(c->remote);

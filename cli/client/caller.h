@@ -7,6 +7,7 @@
 #define CLI_CLIENT_CALLER_H
 
 #include "cli/client/cli.h"
+#include "log/net/dialog.h"
 
 /* All pointers are borrowed. */
 struct cli_caller {
@@ -20,8 +21,7 @@ struct cli_caller {
 	    *groups; /* the groups, as a controller knows them; NULL until the caller is authenticated */
 	unsigned unanswered; /* requests that were sent and got no reply; SEND counts them */
 	/* Replaces wire_request. */
-	int (*send)(void *arg, struct mu_view request, unsigned timeout_msec, struct mu_buf *out,
-		    struct mu_err *err);
+	int (*send)(void *arg, const struct dialog *dialog, unsigned timeout_msec, struct mu_err *err);
 	/* Replaces wire_client_rotate. */
 	void (*rotate)(void *arg);
 	/* Gets the outcome of each request: REPLY, or if that is NULL the error CODE. */

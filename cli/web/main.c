@@ -345,7 +345,6 @@ static int serve(const struct settings *s, struct mu_err *err)
 	sigaddset(&signals, SIGTERM);
 	pthread_sigmask(SIG_BLOCK, &signals, NULL);
 	daemon_start_foreground();
-	web_upstream_choose_addresses();
 	web_limits_init(&s->limits);
 	web_memory_init(s->memory_mib);
 	web_command_init();

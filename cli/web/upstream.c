@@ -5,13 +5,13 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/web/memory.h"
 #include "log/auth/auth_discover.h"
 #include "log/client/client.h"
+#include "log/client/discover.h"
 #include "log/net/req_client.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
@@ -56,9 +56,11 @@ static int read_conf(struct mu_err *err)
 
 static int discover_key(struct mu_err *err)
 {
-	int code = auth_discover_key(pool.conf.key_dir, discovery.wire, pool.conf.slurm_user, DISCOVER_MSEC,
-				     &pool.keys, err);
+	int code = auth_discover_local(pool.conf.key_dir, &pool.keys, err);
 
+	if (!code && !pool.keys.has_public)
+		code = client_discover(discovery.wire, pool.conf.slurm_user, DISCOVER_MSEC,
+				       pool.keys.cluster_public, err);
 	if (code)
 		return mu_wrap(err, "Cannot get the cluster's public key (%s/cluster.pub)",
 			       pool.conf.key_dir);
@@ -143,18 +145,6 @@ const struct cli_conf *web_upstream_conf(void)
 	return &pool.conf;
 }
 
-/* On a socket too, the token decides who asks: a controller prefers it to the kernel's word. */
-void web_upstream_choose_addresses(void)
-{
-	for (unsigned i = 0; i < pool.conf.controllers; i++) {
-		const char *path = mu_arena_printf(&pool.arena, "%s/musterd.%s.sock", pool.conf.run_dir,
-						   pool.conf.controller[i].name);
-
-		if (access(path, W_OK) == 0)
-			pool.address[i] = mu_arena_printf(&pool.arena, "ipc://%s", path);
-	}
-}
-
 /* New sockets start at different controllers, which spreads the reads. */
 static struct req_client *take_client(void)
 {
@@ -191,8 +181,7 @@ int web_upstream_with_first(struct web_request *r, int (*handle)(struct web_requ
 	return code;
 }
 
-static int send_request(void *arg, struct mu_view request, unsigned timeout_msec, struct mu_buf *out,
-			struct mu_err *err)
+static int send_request(void *arg, const struct dialog *dialog, unsigned timeout_msec, struct mu_err *err)
 {
 	struct web_request *r = arg;
 
@@ -202,7 +191,7 @@ static int send_request(void *arg, struct mu_view request, unsigned timeout_msec
 	if (!r->upstream)
 		r->upstream = take_client();
 	unsigned before = req_client_unanswered(r->upstream);
-	int code = req_client_request(r->upstream, request, timeout_msec, out, err);
+	int code = req_client_request(r->upstream, dialog, timeout_msec, err);
 	r->caller.unanswered += req_client_unanswered(r->upstream) - before;
 	return code;
 }

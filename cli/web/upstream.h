@@ -17,9 +17,6 @@ void web_upstream_stop(void);
 void web_upstream_close(void);
 const struct cli_conf *web_upstream_conf(void);
 
-/* Chooses for each controller between its Unix socket and TCP. Call it once, as the final user. */
-void web_upstream_choose_addresses(void);
-
 /* Has a controller check TOKEN, and sets the request's user. AS_USER may be NULL. R must be attached to the
  * thread. Blocks. 0, or a code in r->err. */
 int web_upstream_authenticate(struct web_request *r, const char *token, const char *as_user);

@@ -408,16 +408,13 @@ static void write_pid(const struct agent *a, struct mu_arena *arena, bool there)
 
 static void open_links(struct agent *a)
 {
-	const char *address[2 * 64];
+	const char *address[64];
 	size_t n = 0, controllers = a->config->n_controller < 64 ? a->config->n_controller : 64, first = 0;
 	/* Nodes begin at different controllers, so that the load spreads. */
 	for (const char *p = a->node; *p; p++)
 		first += (unsigned char)*p;
 	for (size_t i = 0; i < controllers; i++) {
 		const Mu__ControllerConf *c = a->config->controller[(first + i) % controllers];
-		address[n] = mu_arena_printf(&a->conf_arena, "ipc://%s/musterd.%s.sock", a->run_dir, c->name);
-		if (access(address[n] + strlen("ipc://"), F_OK) == 0)
-			n++;
 		address[n++] = mu_arena_printf(&a->conf_arena, "tcp://%s:%u",
 					       c->addr && c->addr[0] ? c->addr : c->name, c->port);
 		const char *host = c->addr && c->addr[0] ? c->addr : c->name;

@@ -17,6 +17,7 @@
 #include "log/auth/auth_store.h"
 #include "log/client/conf_fetch.h"
 #include "log/client/conf_files.h"
+#include "log/client/discover.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
@@ -190,7 +191,7 @@ static void report_rejection(const struct agent *a, const char *servers, enum mu
 
 	agent_config_host_name(host);
 	if (!client_open_servers(&client, servers, NULL))
-		auth_discover_send_note(client.remote, a->node[0] ? a->node : host, cause, FETCH_MSEC);
+		client_discover_send_note(client.remote, a->node[0] ? a->node : host, cause, FETCH_MSEC);
 }
 
 static int fetch_config(struct agent *a, const char *servers, struct mu_err *err)

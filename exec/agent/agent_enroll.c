@@ -21,6 +21,7 @@
 #include "log/auth/auth_discover.h"
 #include "log/auth/auth_store.h"
 #include "log/client/client.h"
+#include "log/client/discover.h"
 #include "log/os/clock.h"
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
@@ -91,10 +92,10 @@ static void load_cluster_key(struct agent *a)
 			diag_fatal("cannot load the cluster public key: %s", err.text);
 		if (a->keys.has_public)
 			return;
-		if (!auth_discover(client.remote, client.slurm_user, REQUEST_MSEC, a->keys.cluster_public,
-				   &err))
+		if (!client_discover(client.remote, client.slurm_user, REQUEST_MSEC, a->keys.cluster_public,
+				     &err))
 			break;
-		auth_discover_send_note(client.remote, a->node, err.cause, REQUEST_MSEC);
+		client_discover_send_note(client.remote, a->node, err.cause, REQUEST_MSEC);
 		(void)mu_wrap(&err, "there is no %s/cluster.pub, and it cannot be fetched from a controller",
 			      key_dir(a));
 		agent_wait_report(&err);
@@ -120,13 +121,8 @@ void agent_enroll_load_keys(struct agent *a)
 
 /* ---- the thread ---- */
 
-struct answer {
-	bool received;		 /* false: the code is a local error */
-	int64_t controller_usec; /* the cluster's time, in a rejection; else 0 */
-};
-
-/* PROBLEM 0 asks for the node's key to be enrolled. */
-static int send_request(struct client *client, Mu__NodeProblem problem, struct answer *ret_answer,
+/* PROBLEM 0 asks for the node's key to be enrolled. Without RET_IS_ANSWERED, the code is a local error. */
+static int send_request(struct client *client, Mu__NodeProblem problem, bool *ret_is_answered,
 			struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -148,21 +144,21 @@ static int send_request(struct client *client, Mu__NodeProblem problem, struct a
 	request.enroll = &ask;
 	int rc = client_request(client, &request, REQUEST_MSEC, &arena, &reply, err);
 
-	*ret_answer = (struct answer){rc == 0, rc ? 0 : reply->now_usec};
+	*ret_is_answered = rc == 0;
 	return rc ? rc : mu_reply_error(reply, err);
 }
 
-/* The reply was not signed with the stored cluster key. That key is never replaced automatically. */
+/* The controller has not proven the stored cluster key. That key is never replaced automatically. */
 static int report_cluster_key(struct client *client, struct mu_err *err)
 {
-	struct answer answer;
+	bool is_answered = false;
 
 	client->node = NULL;
-	if (!auth_discover(client->remote, client->slurm_user, REQUEST_MSEC, client->keys.cluster_public,
-			   NULL) &&
+	if (!client_discover(client->remote, client->slurm_user, REQUEST_MSEC, client->keys.cluster_public,
+			     NULL) &&
 	    memcmp(client->keys.cluster_public, check.agent->keys.cluster_public,
 		   sizeof client->keys.cluster_public) != 0)
-		(void)send_request(client, MU__NODE_PROBLEM__PROBLEM_CLUSTER_KEY, &answer, NULL);
+		(void)send_request(client, MU__NODE_PROBLEM__PROBLEM_CLUSTER_KEY, &is_answered, NULL);
 	return mu_fail(
 	    err, MU_EAUTH,
 	    "the controller does not have the key in %s/cluster.pub; if the cluster was set up anew, remove "
@@ -174,17 +170,17 @@ static int enroll_as_root(struct client *client, struct mu_err *err)
 {
 	const struct agent *a = check.agent;
 	struct mu_err rejection = *err, cause = {0};
-	struct answer answer;
+	bool is_answered = false;
 
 	if (a->dynamic == AGENT_DYNAMIC_FUTURE && check.has_registered)
 		return mu_fail(err, MU_EAUTH,
 			       "node %s was taken from this host; restart slurmd to get another", a->node);
 	client->node = NULL;
-	int rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, &cause);
+	int rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &is_answered, &cause);
 
 	check.enrolled = rc == 0;
 	if (rc)
-		auth_discover_send_note(client->remote, a->node, cause.cause, REQUEST_MSEC);
+		client_discover_send_note(client->remote, a->node, cause.cause, REQUEST_MSEC);
 	if (rc == MU_EAUTH || rc == MU_EVERSION)
 		return mu_fail(
 		    err, rc,
@@ -197,17 +193,12 @@ static int enroll_as_root(struct client *client, struct mu_err *err)
 
 static int diagnose(struct client *client, struct mu_err *err)
 {
-	struct answer answer;
-	int rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, err);
+	bool is_answered = false;
+	int rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &is_answered, err);
 
-	if (rc == MU_EAUTH && answer.controller_usec &&
-	    llabs(answer.controller_usec - clock_wall_usec()) >= AUTH_WINDOW_SEC * INT64_C(1000000)) {
-		client->clock_offset_usec = answer.controller_usec - clock_wall_usec();
-		rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, err);
-	}
 	if (rc != MU_EAUTH)
 		return rc;
-	if (!answer.received)
+	if (!is_answered)
 		return report_cluster_key(client, err);
 	return enroll_as_root(client, err);
 }

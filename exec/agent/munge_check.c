@@ -4,8 +4,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "log/auth/auth_discover.h"
 #include "log/client/client.h"
+#include "log/client/discover.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
 
@@ -24,7 +24,7 @@ static bool check_once(const Mu__Config *config)
 	uint8_t cluster_key[32];
 
 	client_open_config(&client, config);
-	int code = auth_discover(client.remote, client.slurm_user, REQUEST_MSEC, cluster_key, &err);
+	int code = client_discover(client.remote, client.slurm_user, REQUEST_MSEC, cluster_key, &err);
 
 	if (!code || err.cause == MU_CAUSE_SENDER_UID)
 		atomic_store(&key_differs, false);

@@ -18,7 +18,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/request.h"
 
-enum { NOTHING, CONNECTING, ASKING };
+enum { NOTHING, CONNECTING, SHAKING_HANDS, ASKING };
 enum { BACK_OFF_MSEC = 1000, SWEEP_USEC = 50000, EVENTS = 256, PAGE = 65536, HELLO = 8, HEAD = 12 };
 
 int chorus_open(struct chorus *c, const Mu__Config *conf, struct mu_err *err)
@@ -60,15 +60,21 @@ static void rest(struct chorus_voice *v)
 	v->not_before_usec = clock_mono_usec() + BACK_OFF_MSEC * 1000;
 }
 
-static void hang_up(struct chorus *c, struct chorus_voice *v, const char *why)
+static void disconnect(struct chorus_voice *v)
 {
 	if (v->fd >= 0)
 		close(v->fd);
 	v->fd = -1;
 	v->greeted = false;
+	v->tls = tls_free(v->tls);
 	mu_buf_reset(&v->in);
 	mu_buf_reset(&v->out);
 	v->out_at = 0;
+}
+
+static void hang_up(struct chorus *c, struct chorus_voice *v, const char *why)
+{
+	disconnect(v);
 	v->at = (v->at + 1) % (unsigned)c->controllers;
 	rest(v);
 	if (c->broke)
@@ -87,7 +93,6 @@ static void watch(struct chorus *c, struct chorus_voice *v, int op)
 
 static void dial(struct chorus *c, struct chorus_voice *v)
 {
-	static const uint8_t hello[HELLO] = {0, 'S', 'P', 0, 0, 0x30, 0, 0};
 	int one = 1;
 
 	v->fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -101,7 +106,6 @@ static void dial(struct chorus *c, struct chorus_voice *v)
 	}
 	v->phase = CONNECTING;
 	v->asked_usec = clock_mono_usec();
-	mu_buf_add(&v->out, hello, sizeof hello);
 	watch(c, v, EPOLL_CTL_ADD);
 }
 
@@ -129,22 +133,24 @@ static void push(struct chorus *c, struct chorus_voice *v)
 void chorus_ask(struct chorus *c, struct chorus_voice *v, Mu__Request *r)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf envelope = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf message = {0};
 	struct mu_err err = {0};
-	uint8_t head[HEAD];
 
+	if (memcmp(v->shown_key, v->public_key, sizeof v->shown_key) != 0) {
+		disconnect(v);
+		dial(c, v);
+		return;
+	}
+	mu_buf_grow(&message, HEAD);
 	mu_request_pack(r, &body);
-	memcpy(c->keys.node_secret, v->secret, sizeof v->secret);
-	memcpy(c->keys.node_public, v->public_key, sizeof v->public_key);
-	if (auth_session_seal_request(&v->auth, &c->keys, v->name, clock_wall_usec(), (struct mu_view){body.data, body.len},
-				      &envelope, &err)) {
+	(void)auth_request_pack(&(struct auth_sender){.node = v->name}, tls_channel(v->tls),
+				(struct mu_view){body.data, body.len}, &message, NULL);
+	mu_put_be64(message.data, message.len - 8);
+	mu_put_be32(message.data + 8, 0x80000001u);
+	if (tls_send(v->tls, (struct mu_view){message.data, message.len}, &v->out, &err)) {
 		hang_up(c, v, err.text);
 		return;
 	}
-	mu_put_be64(head, envelope.len + 4);
-	mu_put_be32(head + 8, 0x80000001u);
-	mu_buf_add(&v->out, head, sizeof head);
-	mu_buf_add(&v->out, envelope.data, envelope.len);
 	v->phase = ASKING;
 	v->asked_usec = clock_mono_usec();
 	push(c, v);
@@ -157,7 +163,7 @@ static void take(struct chorus *c, struct chorus_voice *v, struct mu_view envelo
 	struct mu_view body;
 	Mu__Reply *reply;
 
-	if (auth_session_open_reply(&v->auth, &c->keys, envelope, &arena, &body, &err) ||
+	if (auth_reply_unpack(envelope, &body, &err) ||
 	    !(reply = (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor, body.data, body.len, &arena))) {
 		c->broken++;
 		hang_up(c, v, err.text);
@@ -170,17 +176,44 @@ static void take(struct chorus *c, struct chorus_voice *v, struct mu_view envelo
 		rest(v);
 }
 
+/* Passes RECEIVED to TLS. When the handshake has finished, greets the controller and asks. False if V has hung up. */
+static bool take_records(struct chorus *c, struct chorus_voice *v, struct mu_view received)
+{
+	static const uint8_t hello[HELLO] = {0, 'S', 'P', 0, 0, 0x30, 0, 0};
+	struct mu_err err = {0};
+	int code = tls_receive(v->tls, received, &v->in, &v->out, &err);
+	bool has_opened = !code && v->phase == SHAKING_HANDS && tls_channel(v->tls);
+
+	if (has_opened && memcmp(tls_channel(v->tls)->peer_key, c->keys.cluster_public, TLS_KEY_BYTES) != 0)
+		code = mu_fail(&err, MU_EAUTH, "the controller does not have the key in cluster.pub");
+	if (!code && has_opened)
+		code = tls_send(v->tls, (struct mu_view){hello, sizeof hello}, &v->out, &err);
+	if (code) {
+		c->broken++;
+		hang_up(c, v, err.text);
+		return false;
+	}
+	if (has_opened) {
+		v->phase = NOTHING;
+		c->next(c->arg, v);
+	}
+	if (v->tls && v->out.len)
+		push(c, v);
+	return v->tls != NULL;
+}
+
 static void pull(struct chorus *c, struct chorus_voice *v)
 {
 	uint8_t page[PAGE];
-	ssize_t n;
+	ssize_t n = 0;
 
-	while (v->fd >= 0 && (n = recv(v->fd, page, sizeof page, 0)) != 0) {
+	while (v->tls && (n = recv(v->fd, page, sizeof page, 0)) != 0) {
 		if (n < 0 && errno == EAGAIN)
 			return;
 		if (n < 0)
 			break;
-		mu_buf_add(&v->in, page, (size_t)n);
+		if (!take_records(c, v, (struct mu_view){page, (size_t)n}))
+			return;
 		if (!v->greeted && v->in.len >= HELLO) {
 			v->greeted = true;
 			v->in.len -= HELLO;
@@ -193,7 +226,7 @@ static void pull(struct chorus *c, struct chorus_voice *v)
 			take(c, v, (struct mu_view){whole.data + HEAD, whole.len - HEAD});
 		}
 	}
-	if (v->fd >= 0) {
+	if (v->tls) {
 		c->broken++;
 		hang_up(c, v, n ? strerror(errno) : "closed by the controller");
 	}
@@ -211,8 +244,14 @@ static void on_event(struct chorus *c, struct chorus_voice *v, uint32_t events)
 			hang_up(c, v, strerror(code));
 			return;
 		}
-		v->phase = NOTHING;
-		c->next(c->arg, v);
+		struct mu_err err = {0};
+
+		v->phase = SHAKING_HANDS;
+		memcpy(v->shown_key, v->public_key, sizeof v->shown_key);
+		if (tls_client_new(v->secret, &v->tls, &err))
+			hang_up(c, v, err.text);
+		else
+			(void)take_records(c, v, (struct mu_view){0});
 	} else if (v->out_at < v->out.len) {
 		push(c, v);
 	}

@@ -8,7 +8,7 @@
 
 #include <netinet/in.h>
 
-#include "log/auth/auth_session.h"
+#include "log/auth/auth.h"
 #include "proto/schema/conf.pb-c.h"
 #include "proto/schema/wire.pb-c.h"
 
@@ -20,16 +20,17 @@ struct chorus_voice {
 	uint8_t secret[64], public_key[32];
 	int fd;	       /* -1: none */
 	unsigned at;   /* controller */
-	uint8_t phase; /* nothing, connecting, asking */
+	uint8_t phase; /* nothing, connecting, shaking hands, asking */
 	bool greeted, watches_writes;
 	int64_t asked_usec, not_before_usec;
-	struct auth_node_link auth;
-	struct mu_buf in, out;
+	struct tls *tls;
+	uint8_t shown_key[32]; /* in its handshake */
+	struct mu_buf in, out; /* text that has come, and records to be sent */
 	size_t out_at;
 };
 
 struct chorus {
-	struct auth_keys keys; /* the cluster's public key and has_public, has_node are the caller's */
+	struct auth_keys keys; /* the cluster's public key is the caller's to set */
 	struct sockaddr_in controller[CHORUS_CONTROLLERS];
 	size_t controllers;
 	int epoll;
@@ -50,7 +51,8 @@ struct chorus {
 int chorus_open(struct chorus *c, const Mu__Config *conf, struct mu_err *err);
 /* The key pair that VOICE has by its name and SEED (log/auth/seed.h). */
 void chorus_key(struct chorus_voice *voice, const uint8_t *seed, size_t len);
-/* Signed and sealed; for next() only. R is borrowed for the call. */
+/* For next() only. R is borrowed for the call. If VOICE has got another key, it only dials again, and next() is
+ * called once more. */
 void chorus_ask(struct chorus *c, struct chorus_voice *voice, Mu__Request *r);
 /* A request's id; NONCE has 16 bytes and lives as long as the request. */
 void chorus_id(Mu__Request *r, Mu__RequestId *id, uint8_t nonce[16]);

@@ -1,18 +1,17 @@
 /* log/auth/auth.h: credentials of requests. Start closed: there is no open default.
  *
- * Owns: envelope bytes in and out (log/auth/envelope.proto draws them), key files, the memory of credentials seen,
- * the name service. Leaves to others: what a proven identity may do, where the keys of nodes are enrolled,
- * moving bytes (log/net/wire.h).
+ * Owns: envelope bytes in and out (log/auth/envelope.proto draws them), key files, the name service. Leaves to others:
+ * what a proven identity may do, where the keys of nodes are enrolled, moving bytes (log/net/wire.h).
  *
- * Four kinds of proof: the kernel's word on a Unix socket; a MUNGE credential or a token (users over TCP); an
- * Ed25519 signature (nodes). All but the first cross networks: their bodies are sealed to the cluster's key
- * and the replies to a key drawn for the one request, and signed. A sealed body is bound to its sender's credential.
+ * On a Unix socket the kernel names the user. Over TCP a request travels in TLS, to a server that has proven the
+ * cluster's key (auth_discover.h), and has one of four credentials:
  *
- * A client that lost its connection sends the same bytes again, perhaps to another controller. So a
- * credential seen before is accepted from the host that first used it (a few times) and refused from any
- * other; one that only MUNGE remembers is refused with MU_ENOTREADY, on which clients make a new one.
- * What a thief at another controller could still do is harmless: a write gets its first answer by its
- * request id, and the answer is sealed to a key that he lacks.
+ *   MUNGE       Its payload is a hash of the channel binding, so it is of no use on another connection.
+ *   a token     It comes with the channel binding. Whoever has the token itself can use it anywhere.
+ *   a node      The client has proven that node's enrolled key in the handshake.
+ *   join token  See auth_join.h.
+ *
+ * TLS rules out replays, so a server remembers no credential.
  *
  * Threads: every function may be called from any thread. Only auth_user_lookup and the MUNGE paths may block
  * for long. */
@@ -23,6 +22,7 @@
 #include <stdint.h>
 
 #include "log/net/wire.h"
+#include "log/auth/previous_sender.h"
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 #include "proto/base/credential.h"
@@ -30,16 +30,13 @@
 #include "proto/base/hash.h"
 
 enum {
-	AUTH_VERSION = 1,      /* of the envelope */
 	AUTH_WINDOW_SEC = 300, /* a node's clock may differ by this much; a MUNGE credential lives as long */
 	AUTH_NODE_MAX = 255,   /* bytes of a node's name */
-	AUTH_RESENDS_MAX = 16, /* times that one credential is taken from its own host */
-	AUTH_SEEN_MAX = 1 << 20, /* credentials remembered, of about 200 bytes each */
 	AUTH_TOKEN_MAX = 8192,	 /* characters of a token */
 	AUTH_NAME_BYTES = 256
 };
 
-/* How a controller checks tokens. log/auth/auth_jwt.h provides it, so that only controllers link GnuTLS. */
+/* How a controller checks tokens. log/auth/auth_jwt.h provides it, so that only controllers link what it needs. */
 struct auth_keys;
 struct auth_who;
 struct auth_token_checker {
@@ -54,8 +51,7 @@ struct auth_keys {
 	uint8_t cluster_secret[64]; /* Ed25519, controllers only */
 	bool has_secret;
 	uint8_t cluster_public[32]; /* everyone */
-	bool
-	    has_public; /* auth_load_* callers set it: replies must be signed, requests over TCP are sealed */
+	bool has_public; /* auth_load_* callers set it */
 	uint8_t node_secret[64]; /* agents only: the node's own */
 	uint8_t node_public[32];
 	bool has_node;
@@ -84,21 +80,6 @@ bool auth_chain_check(const uint8_t public[32], uint64_t pos, const struct mu_ha
 		      const uint8_t signature[AUTH_SIGN_BYTES]);
 
 /* ---- making requests ---- */
-/* What the sender keeps to open the reply. Plain data; the same for every resend of the same bytes. */
-struct auth_sent {
-	struct mu_hash request;	  /* of the envelope */
-	uint8_t reply_secret[32]; /* X25519 */
-	uint8_t reply_public[32];
-	uint8_t cluster_public[32]; /* that it was sealed to */
-	bool sealed;	 /* the request was; the reply will be */
-	bool credential; /* one was sent: the reply must be signed */
-};
-
-/* Appends the envelope of a user's request to OUT. MUNGE false (Unix socket): no credential, the kernel
- * vouches. MUNGE true: a MUNGE credential, and sealed to the cluster's public key in KEYS.
- * KEYS and RET_SENT may be NULL when MUNGE is false. 0, or MU_EAUTH if the key is missing or the daemon fails. */
-int auth_seal_user(const struct auth_keys *keys, struct mu_view body, bool munge, struct mu_buf *out,
-		   struct auth_sent *ret_sent, struct mu_err *err);
 struct auth_bearer {
 	const char *token;
 	const char *as_user; /* the user for whom the token's owner acts, or NULL */
@@ -107,26 +88,24 @@ struct auth_bearer {
 bool auth_token_is_well_formed(const char *token);
 /* 0, or MU_EAUTH with the size and a remedy if TOKEN is longer than AUTH_TOKEN_MAX. */
 int auth_token_check_size(const char *token, struct mu_err *err);
-/* As auth_seal_user, with a token that no listener on the network can learn. MU_EAUTH if it is malformed. */
-int auth_seal_token(const struct auth_keys *keys, const struct auth_bearer *bearer, int64_t now_usec,
-		    struct mu_view body, struct mu_buf *out, struct auth_sent *ret_sent, struct mu_err *err);
-/* The same for node NODE: signed by KEYS->node_secret and sealed to the cluster. 0, MU_EAUTH when KEYS lacks
- * a key. */
-int auth_seal_node(const struct auth_keys *keys, const char *node, int64_t now_usec, struct mu_view body,
-		   struct mu_buf *out, struct auth_sent *ret_sent, struct mu_err *err);
-/* Opens the reply to SENT. With KEYS that have the public key the cluster's signature is demanded of every
- * reply to a credential. RET_BODY lies in ENVELOPE or ARENA. 0; MU_EPROTO, MU_EVERSION, MU_EAUTH (a wrong
- * signature or seal), MU_EBUSY (no signature: as an overloaded controller's refusal has none; ask again, or
- * another). */
-int auth_open_reply(const struct auth_keys *keys, const struct auth_sent *sent, struct mu_view envelope,
-		    struct mu_arena *arena, struct mu_view *ret_body, struct mu_err *err);
+/* 0, or MU_EAUTH with a remedy if no controller could accept BEARER. */
+int auth_bearer_check(const struct auth_bearer *bearer, struct mu_err *err);
+
+/* Who sends a request: at most one of these. With none, it is the user of the process. Pointers are borrowed. */
+struct auth_sender {
+	const char *node;
+	const struct auth_bearer *bearer;
+	const struct auth_join_token *join;
+};
+
+/* Appends the envelope of a request to OUT. CHANNEL is NULL on a Unix socket, where only the user of the process may send;
+ * else its server must have been checked. 0, or MU_EAUTH if MUNGE fails or the token is malformed. */
+int auth_request_pack(const struct auth_sender *sender, const struct tls_channel *channel, struct mu_view body,
+		      struct mu_buf *out, struct mu_err *err);
+/* RET_BODY lies in BYTES. 0, MU_EPROTO or MU_EVERSION. */
+int auth_reply_unpack(struct mu_view bytes, struct mu_view *ret_body, struct mu_err *err);
 
 /* ---- verifying requests (controllers) ---- */
-/* See log/auth/auth_session.h. These bytes are also the form in which a reply grants it. */
-struct auth_session {
-	uint8_t ticket[24], key[32];
-};
-enum auth_session_use { AUTH_SESSION_NONE, AUTH_SESSION_GRANTED, AUTH_SESSION_USED };
 
 /* What decides whether a token has been revoked. */
 struct auth_token_stamp {
@@ -149,33 +128,29 @@ struct auth_who {
 	struct mu_hash join_token; /* identifies it */
 	enum mu_credential credential;
 	char host[64];		      /* address without port; "localhost" on the Unix socket */
-	struct mu_hash request;	      /* of the request's envelope: the reply's signature names it */
-	uint8_t reply_key[32];
-	bool encrypted;	 /* the request was sealed, and the reply will be */
-	bool is_bound;	 /* a user's request: no other credential could have come with it */
-	bool is_remembered; /* the credential is new, and has been remembered under MARK */
-	struct mu_hash mark;
-	bool other_key;	 /* it was sealed to another key, and ours has been rotated */
-	bool seal_reply; /* reply_key was given */
-	bool sign_reply; /* the request came over a network */
-	enum auth_session_use session_use;
-	struct auth_session session;
+	bool is_encrypted;	      /* the reply will be */
+	struct previous_sender previous;
 };
 /* Gives the enrolled public key of NODE; MU_ENOENT when it is not enrolled. Any thread. */
 typedef int (*auth_node_key)(void *arg, const char *node, uint8_t ret_public[32]);
-/* Says who sent ENVELOPE. KEYS opens sealed bodies (NULL: they are refused). LOOKUP NULL: no node is known.
- * A request that is not encrypted or not bound passes too: the caller refuses it, once it has read the sender's release.
- * RET_BODY lies in ENVELOPE or ARENA. On failure RET_WHO names nobody (uid -1, no credential) but says where
- * and how a refusal must be sent (host, request, reply_key, flags): give it to auth_seal_reply, and the asker
- * can believe the refusal. 0; MU_EPROTO (malformed), MU_EVERSION, MU_EAUTH (not proven: the sentence says
- * why), MU_ENOTREADY (send it again with a new credential, or to another controller). */
-int auth_verify(const struct auth_keys *keys, struct mu_view envelope, const struct wire_peer *peer,
-		int64_t now_usec, auth_node_key lookup, void *arg, struct mu_arena *arena,
+
+/* What a server checks one request with. */
+struct auth_verifier {
+	const struct auth_keys *keys; /* NULL: tokens of both kinds are refused */
+	int64_t now_usec;
+	auth_node_key node_key; /* NULL: no node is known */
+	void *arg;
+	struct mu_arena *arena; /* for the names in auth_who */
+};
+
+/* Nobody (uid -1, no credential), at the address of PEER. */
+struct auth_who auth_who_unknown(const struct wire_peer *peer);
+/* Says who sent the envelope BYTES, in which RET_BODY lies. On failure RET_WHO is unknown. 0; MU_EPROTO (malformed),
+ * MU_EVERSION, MU_EAUTH (not proven: the sentence says why). */
+int auth_verify(const struct auth_verifier *verifier, struct mu_view bytes, const struct wire_peer *peer,
 		struct auth_who *ret_who, struct mu_view *ret_body, struct mu_err *err);
-/* Appends the envelope of the reply to WHO: signed and sealed where the request crossed a network; plain for
- * WHO NULL. 0 or MU_EAUTH when KEYS lacks the secret and WHO is a node. */
-int auth_seal_reply(const struct auth_keys *keys, const struct auth_who *who, struct mu_view body,
-		    struct mu_buf *out, struct mu_err *err);
+/* Appends the envelope of a reply to OUT. */
+void auth_reply_pack(struct mu_view body, struct mu_buf *out);
 
 /* Path of the MUNGE daemon's socket (copied; NULL: the library's default). Before the first use. */
 void auth_munge_socket(const char *path);
@@ -183,14 +158,6 @@ void auth_munge_socket(const char *path);
 void auth_munge_info(const char *info);
 /* Has munged encode a credential and decode it again. 0, or MU_EAUTH with the daemon's reason. */
 int auth_munge_check(struct mu_err *err);
-/* Frees the place of the credential of MARK (auth_who.mark). Only for a request of which nothing was done. */
-void auth_seen_forget(const struct mu_hash *mark);
-/* Has RELEASE(OWNER) called when the credential of MARK is forgotten. RELEASE must not call into this module. False if
- * the credential is not remembered, or has an owner already. */
-bool auth_seen_set_owner(const struct mu_hash *mark, void (*release)(uint64_t owner), uint64_t owner);
-/* Forgets every credential seen (tests) and says how many are remembered. */
-void auth_seen_clear(void);
-unsigned auth_seen_count(void);
 
 /* ---- name service ---- */
 struct auth_user {

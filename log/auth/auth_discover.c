@@ -1,134 +1,124 @@
 /* log/auth/auth_discover.c: see auth_discover.h. */
 #include "log/auth/auth_discover.h"
 
-#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
-#include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "log/auth/auth_parts.h"
 #include "log/auth/auth_rotation.h"
-#include "log/os/clock.h"
-#include "log/os/nss.h"
+#include "log/auth/envelope.h"
 
-#define MAGIC "MUSTKEY1"
+enum { REASON_MAX = 200 };
 
-enum {
-	MAGIC_BYTES = sizeof MAGIC - 1,
-	KEY_BYTES = 32,
-	CREDENTIAL_MAX = 4096,
-	REASON_MAX = 200,
-	SERVERS_MAX = 16,
-	STATUS_KEY = 0,
-	STATUS_REFUSED = 1 /* plus the enum mu_cause */
-};
+static const char client_purpose[] = "muster-key-request-2", server_purpose[] = "muster-key-reply-2";
 
-struct exchange {
-	uint8_t nonce[KEY_BYTES], secret[KEY_BYTES];
-};
+/* ---- servers ---- */
 
-/* What a credential proves. KEY is NULL in a request. */
-static void make_mark(const uint8_t *nonce, const uint8_t *key, struct mu_hash *ret)
+static int make_proof(const Mu__Envelope *request, const struct tls_channel *channel, struct mu_buf *out,
+		      struct mu_err *err)
 {
-	const char *label = key ? "muster-key-reply-1" : "muster-key-request-1";
-	struct mu_hasher hasher;
-
-	mu_hasher_init(&hasher);
-	mu_hasher_add(&hasher, label, strlen(label));
-	mu_hasher_add(&hasher, nonce, KEY_BYTES);
-	if (key)
-		mu_hasher_add(&hasher, key, KEY_BYTES);
-	mu_hasher_done(&hasher, ret);
-}
-
-static bool has_magic(struct mu_view message)
-{
-	return message.len > MAGIC_BYTES && memcmp(message.data, MAGIC, MAGIC_BYTES) == 0;
-}
-
-static struct mu_view skip(struct mu_view view, size_t bytes)
-{
-	assert(bytes <= view.len);
-	return (struct mu_view){view.data + bytes, view.len - bytes};
-}
-
-/* ---- server ---- */
-
-/* A replayed request is answered too: only the owner of the nonce can open the reply. */
-static int seal_key(const struct auth_keys *keys, struct mu_view request, struct mu_buf *out,
-		    struct mu_err *err)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf plain = {0};
-	struct mu_hash mark;
+	struct mu_hash mark = auth__channel_mark(client_purpose, channel);
 	uint32_t uid = 0, gid = 0;
-	bool replayed = false;
+	bool is_repeated = false;
+	int code = auth__munge_decode(envelope_view(request->munge), &mark, &uid, &gid, &is_repeated, err);
 
-	if (request.len <= KEY_BYTES || request.len > KEY_BYTES + CREDENTIAL_MAX)
-		return mu_fail(err, MU_EPROTO, "malformed key request");
-	if (!keys->has_secret)
-		return mu_fail_cause(err, MU_EAUTH, MU_CAUSE_CLUSTER_KEY, "the server has no cluster key");
-	make_mark(request.data, NULL, &mark);
-	int code = auth__munge_decode(skip(request, KEY_BYTES), &mark, &uid, &gid, &replayed, err);
 	if (code)
 		return code;
-	mu_buf_add(&plain, keys->cluster_public, KEY_BYTES);
-	make_mark(request.data, keys->cluster_public, &mark);
-	code = auth__munge_encode_for(&mark, uid, &plain, err);
-	if (code)
-		return code;
-	auth__sodium();
-	if (crypto_box_seal(mu_buf_grow(out, plain.len + crypto_box_SEALBYTES), plain.data, plain.len,
-			    request.data))
-		return mu_fail(err, MU_EPROTO, "malformed key request");
-	return 0;
+	mark = auth__channel_mark(server_purpose, channel);
+	return auth__munge_encode_for(&mark, uid, out, err);
 }
 
-bool auth_discover_answer(const struct auth_keys *keys, struct mu_view request, struct mu_buf *out)
+bool auth_discover_answer(const struct auth_keys *keys, bool may_tell_rotations, struct mu_view request,
+			  const struct wire_peer *peer, struct mu_buf *out)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf sealed = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf proof = {0};
+	Mu__Envelope asked, reply = MU__ENVELOPE__INIT;
 	struct mu_err err = {0};
 
-	if (!has_magic(request))
+	if (!peer->has_tls || envelope_parse(request, &asked, NULL) || !asked.has_about_key)
 		return false;
-	uint8_t status = seal_key(keys, skip(request, MAGIC_BYTES), &sealed, &err)
-			     ? STATUS_REFUSED + err.cause
-			     : STATUS_KEY;
-	mu_buf_add(out, MAGIC, MAGIC_BYTES);
-	mu_buf_add(out, &status, 1);
-	if (status == STATUS_KEY)
-		mu_buf_add(out, sealed.data, sealed.len);
-	else
-		mu_buf_str(out, err.text);
+	reply.has_about_key = true;
+	if (!asked.has_munge) {
+		if (may_tell_rotations || !keys->rotations.len)
+			ENVELOPE_SET(&reply, rotations, keys->rotations);
+	} else if (make_proof(&asked, &peer->channel, &proof, &err) == 0) {
+		ENVELOPE_SET(&reply, munge, ((struct mu_view){proof.data, proof.len}));
+	} else {
+		reply.has_cause = true;
+		reply.cause = err.cause;
+		ENVELOPE_SET(&reply, body, ((struct mu_view){(const uint8_t *)err.text, strlen(err.text)}));
+	}
+	envelope_pack(&reply, out);
 	return true;
 }
 
-/* ---- client ---- */
-
-static bool is_user(const char *name, uint32_t uid)
+enum mu_cause auth_discover_read_note(struct mu_view request, char ret_node[AUTH_NODE_MAX + 1])
 {
-	uint32_t found = 0;
+	Mu__Envelope note;
 
-	return nss_user_id(name, &found) && found == uid;
+	if (envelope_parse(request, &note, NULL) || !note.has_node ||
+	    (note.cause != MU_CAUSE_MUNGE_KEY && note.cause != MU_CAUSE_MUNGE_TIME))
+		return MU_CAUSE_NONE;
+	memcpy(ret_node, note.node.data, note.node.len);
+	ret_node[note.node.len] = '\0';
+	return note.cause;
 }
 
-static int check_sender(const char *server, uint32_t uid, const char *slurm_user, struct mu_err *err)
+/* ---- clients ---- */
+
+/* RET_REPLY points into RECEIVED. */
+static int ask(struct dialog_link *link, Mu__Envelope *request, struct mu_buf *received,
+	       Mu__Envelope *ret_reply, struct mu_err *err)
 {
-	if (uid == 0 || is_user(slurm_user ? slurm_user : "slurm", uid))
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+
+	envelope_pack(request, &bytes);
+	int code =
+	    link->exchange(link, (struct mu_view){bytes.data, bytes.len}, DIALOG_NO_EFFECT, received, err);
+
+	return code ? code : envelope_parse((struct mu_view){received->data, received->len}, ret_reply, err);
+}
+
+static bool has_current_key(const struct dialog_link *link, const uint8_t trusted[32])
+{
+	uint8_t current[TLS_KEY_BYTES];
+
+	auth_rotation_current(trusted, current);
+	return memcmp(link->channel.peer_key, current, sizeof current) == 0;
+}
+
+int auth_discover_check_server(struct dialog_link *link, const uint8_t trusted[32], struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf received = {0};
+	Mu__Envelope request = MU__ENVELOPE__INIT, reply;
+
+	if (has_current_key(link, trusted))
+		return 0;
+	request.has_about_key = true;
+	int code = ask(link, &request, &received, &reply, err);
+
+	if (code)
+		return code;
+	if (!reply.has_rotations)
+		return mu_fail(err, MU_EBUSY,
+			       "%s has another key than cluster.pub, and is overloaded or has no leader yet",
+			       link->address);
+	auth_rotation_learn(trusted, envelope_view(reply.rotations));
+	if (has_current_key(link, trusted))
 		return 0;
 	return mu_fail_cause(
-	    err, MU_EAUTH, MU_CAUSE_SENDER_UID,
-	    "the cluster key from %s was sent by uid %u, not by root or %s%s; give SlurmUser the "
-	    "same uid on all hosts, or copy cluster.pub from a controller to MusterKeyDir",
-	    server, uid, slurm_user ? "SlurmUser " : "the local account ", slurm_user ? slurm_user : "slurm");
+	    err, MU_EAUTH, MU_CAUSE_CLUSTER_KEY,
+	    "%s does not have this cluster's key; check its address, and that cluster.pub in "
+	    "MusterKeyDir is the controllers'",
+	    link->address);
 }
 
 /* The text of a refusal is not authenticated, so only printable characters of it are shown. */
-static int report_refusal(const char *server, enum mu_cause cause, struct mu_view text, struct mu_err *err)
+int auth__report_key_refusal(const char *server, enum mu_cause cause, struct mu_view text, struct mu_err *err)
 {
 	char reason[REASON_MAX + 1];
 	size_t len = text.len < REASON_MAX ? text.len : REASON_MAX;
@@ -143,114 +133,56 @@ static int report_refusal(const char *server, enum mu_cause cause, struct mu_vie
 	    server, reason);
 }
 
-static int open_reply(const char *server, const struct exchange *x, struct mu_view reply,
-		      const char *slurm_user, uint8_t ret_public[32], struct mu_err *err)
+int auth__report_no_key(const char *server, struct mu_err *err)
 {
-	uint8_t plain[KEY_BYTES + CREDENTIAL_MAX];
-	struct mu_hash mark;
-	uint32_t uid = UINT32_MAX, gid = UINT32_MAX;
-	bool replayed = false;
-
-	if (!has_magic(reply))
-		return mu_fail(
-		    err, MU_EVERSION,
-		    "%s did not send the cluster key: it may be overloaded; "
-		    "try again, or copy cluster.pub from a controller to MusterKeyDir on this host",
-		    server);
-	struct mu_view rest = skip(reply, MAGIC_BYTES + 1);
-	if (reply.data[MAGIC_BYTES] != STATUS_KEY)
-		return report_refusal(server, reply.data[MAGIC_BYTES] - STATUS_REFUSED, rest, err);
-	if (rest.len <= crypto_box_SEALBYTES + KEY_BYTES || rest.len > crypto_box_SEALBYTES + sizeof plain ||
-	    crypto_box_seal_open(plain, rest.data, rest.len, x->nonce, x->secret))
-		return mu_fail_cause(err, MU_EAUTH, MU_CAUSE_CLUSTER_KEY,
-				     "the cluster key from %s does not answer this request", server);
-	make_mark(x->nonce, plain, &mark);
-	struct mu_view credential = {plain + KEY_BYTES, rest.len - crypto_box_SEALBYTES - KEY_BYTES};
-	int code = auth__munge_decode(credential, &mark, &uid, &gid, &replayed, err);
-	if (code) {
-		mu_wrap(err, "checking the cluster key from %s", server);
-		return code;
-	}
-	code = check_sender(server, uid, slurm_user, err);
-	if (!code)
-		memcpy(ret_public, plain, KEY_BYTES);
-	return code;
+	return mu_fail(
+	    err, MU_EVERSION,
+	    "%s did not send the cluster key: it may be overloaded; try again, or copy cluster.pub from a "
+	    "controller to MusterKeyDir on this host",
+	    server);
 }
 
-static int make_request(struct exchange *x, struct mu_buf *out, struct mu_err *err)
+int auth_discover_server(struct dialog_link *link, uint8_t ret_public[32], uint32_t *ret_uid,
+			 struct mu_err *err)
 {
-	struct mu_hash mark;
-
-	auth__sodium();
-	crypto_box_keypair(x->nonce, x->secret);
-	make_mark(x->nonce, NULL, &mark);
-	mu_buf_add(out, MAGIC, MAGIC_BYTES);
-	mu_buf_add(out, x->nonce, KEY_BYTES);
-	return auth__munge_encode(&mark, out, err);
-}
-
-/* One bad server must not lock a host out, so each is asked until one that was asked before answers again. */
-int auth_discover(struct wire_client *wire, const char *slurm_user, unsigned timeout_msec,
-		  uint8_t ret_public[32], struct mu_err *err)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf request = {0}, reply = {0};
-	int64_t deadline_usec = clock_mono_usec() + (int64_t)timeout_msec * 1000;
-	char first[320] = "";
-	struct exchange x;
-	int code = make_request(&x, &request, err);
+	MU_CLEANUP(mu_buf_free) struct mu_buf credential = {0}, received = {0};
+	Mu__Envelope request = MU__ENVELOPE__INIT, reply;
+	struct mu_hash mark = auth__channel_mark(client_purpose, &link->channel);
+	uint32_t gid = 0;
+	bool is_repeated = false;
+	int code = auth__munge_encode(&mark, &credential, err);
 
 	if (code)
 		return code;
-	for (unsigned asked = 0; asked < SERVERS_MAX; asked++) {
-		mu_buf_reset(&reply);
-		int sent = wire_request(wire, (struct mu_view){request.data, request.len},
-					(unsigned)clock_left_msec(deadline_usec), &reply, code ? NULL : err);
-		const char *server = wire_client_address(wire);
-
-		if (sent || strcmp(server, first) == 0)
-			return code ? code : sent;
-		if (!asked)
-			(void)snprintf(first, sizeof first, "%s", server);
-		code = open_reply(server, &x, (struct mu_view){reply.data, reply.len}, slurm_user, ret_public,
-				  err);
-		if (!code)
-			break;
-		wire_client_rotate(wire);
+	request.has_about_key = true;
+	ENVELOPE_SET(&request, munge, ((struct mu_view){credential.data, credential.len}));
+	code = ask(link, &request, &received, &reply, err);
+	if (code)
+		return code;
+	if (!reply.has_about_key)
+		return auth__report_no_key(link->address, err);
+	if (!reply.has_munge)
+		return auth__report_key_refusal(link->address, reply.cause, envelope_view(reply.body), err);
+	mark = auth__channel_mark(server_purpose, &link->channel);
+	code = auth__munge_decode(envelope_view(reply.munge), &mark, ret_uid, &gid, &is_repeated, err);
+	if (code) {
+		(void)mu_wrap(err, "checking the cluster key from %s", link->address);
+		return code;
 	}
-	return code;
+	memcpy(ret_public, link->channel.peer_key, TLS_KEY_BYTES);
+	return 0;
 }
 
-static const struct {
-	const char *magic; /* of MAGIC_BYTES */
-	enum mu_cause cause;
-} notes[] = {{"MUSTNOTE", MU_CAUSE_MUNGE_KEY}, {"MUSTTIME", MU_CAUSE_MUNGE_TIME}};
-
-void auth_discover_send_note(struct wire_client *wire, const char *node, enum mu_cause cause,
-			     unsigned timeout_msec)
+int auth_discover_send_note(struct dialog_link *link, const char *node, enum mu_cause cause,
+			    struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf note = {0}, reply = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf received = {0};
+	Mu__Envelope note = MU__ENVELOPE__INIT, reply;
 
-	for (size_t i = 0; i < sizeof notes / sizeof *notes; i++)
-		if (notes[i].cause == cause)
-			mu_buf_printf(&note, "%s%s", notes[i].magic, node);
-	if (note.len)
-		(void)wire_request(wire, (struct mu_view){note.data, note.len}, timeout_msec, &reply, NULL);
-}
-
-enum mu_cause auth_discover_read_note(struct mu_view request, char ret_node[AUTH_NODE_MAX + 1])
-{
-	if (request.len <= MAGIC_BYTES || request.len > MAGIC_BYTES + AUTH_NODE_MAX)
-		return MU_CAUSE_NONE;
-	struct mu_view name = skip(request, MAGIC_BYTES);
-
-	for (size_t i = 0; i < sizeof notes / sizeof *notes; i++) {
-		if (memcmp(request.data, notes[i].magic, MAGIC_BYTES) != 0)
-			continue;
-		memcpy(ret_node, name.data, name.len);
-		ret_node[name.len] = '\0';
-		return notes[i].cause;
-	}
-	return MU_CAUSE_NONE;
+	ENVELOPE_SET(&note, node, ((struct mu_view){(const uint8_t *)node, strlen(node)}));
+	note.has_cause = true;
+	note.cause = cause;
+	return ask(link, &note, &received, &reply, err);
 }
 
 int auth_discover_local(const char *key_dir, struct auth_keys *keys, struct mu_err *err)
@@ -273,17 +205,5 @@ int auth_discover_local(const char *key_dir, struct auth_keys *keys, struct mu_e
 	keys->has_public = code == 0;
 	if (code && err)
 		err->cause = MU_CAUSE_CLUSTER_KEY;
-	return code;
-}
-
-int auth_discover_key(const char *key_dir, struct wire_client *wire, const char *slurm_user,
-		      unsigned timeout_msec, struct auth_keys *keys, struct mu_err *err)
-{
-	int code = keys->has_public ? 0 : auth_discover_local(key_dir, keys, err);
-
-	if (code || keys->has_public)
-		return code;
-	code = auth_discover(wire, slurm_user, timeout_msec, keys->cluster_public, err);
-	keys->has_public = code == 0;
 	return code;
 }

@@ -2,7 +2,6 @@
 #include "log/auth/auth_join.h"
 
 #include <sodium.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "log/auth/auth_parts.h"
@@ -18,15 +17,9 @@ enum {
 	CLAIM_NONCE = CLAIM_EXPIRY + 8,
 	CLAIM_ADDRESS = CLAIM_NONCE + NONCE_BYTES,
 	TOKEN_BYTES = AUTH_JOIN_CLAIMS_BYTES + KEY_BYTES + CHECK_BYTES,
-	AT_REPLY_KEY = KEY_BYTES,
-	AT_CLAIMS_LEN = AT_REPLY_KEY + KEY_BYTES,
-	AT_CLAIMS = AT_CLAIMS_LEN + 4,
-	REQUEST_BYTES_MAX = 4096,
 	USEC_PER_SEC = 1000000
 };
 static const char token_prefix[] = "MJ1";
-/* No envelope begins with a zero byte: protobuf has no field number 0. */
-static const uint8_t request_magic[8] = {0, 'M', 'U', 'J', 'O', 'I', 'N', '1'};
 
 static void derive_key(const uint8_t secret[64], const uint8_t *claims, size_t len, uint8_t ret[KEY_BYTES])
 {
@@ -95,108 +88,45 @@ int auth_join_token_parse(const char *text, struct auth_join_token *ret, struct 
 	}
 	if (!intact)
 		return mu_fail(err, MU_EAUTH, "the join token is incomplete or was altered; copy it again");
-	*ret = (struct auth_join_token){.claims_len = len - KEY_BYTES - CHECK_BYTES,
-					.expiry_usec = expiry_usec_of(bytes)};
+	*ret = (struct auth_join_token){.len = len - CHECK_BYTES, .expiry_usec = expiry_usec_of(bytes)};
 	memcpy(ret->cluster_public, bytes, KEY_BYTES);
-	memcpy(ret->claims, bytes, ret->claims_len);
-	memcpy(ret->address, bytes + CLAIM_ADDRESS, ret->claims_len - CLAIM_ADDRESS);
-	memcpy(ret->key, bytes + ret->claims_len, KEY_BYTES);
+	memcpy(ret->bytes, bytes, ret->len);
+	memcpy(ret->address, bytes + CLAIM_ADDRESS, ret->len - KEY_BYTES - CLAIM_ADDRESS);
 	sodium_memzero(bytes, sizeof bytes);
 	return 0;
 }
 
-int auth_join_seal(const struct auth_join_token *token, struct mu_view body, struct mu_buf *out,
-		   struct auth_sent *ret_sent, struct mu_err *err)
+static bool is_authentic(const struct auth_keys *keys, struct mu_view bytes)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf plain = {0};
-	struct auth_sent sent = {.sealed = true, .credential = true};
-	uint8_t cluster[KEY_BYTES];
-	size_t start = out->len;
+	uint8_t key[KEY_BYTES];
 
-	auth__sodium();
-	if (crypto_sign_ed25519_pk_to_curve25519(cluster, token->cluster_public) != 0)
-		return mu_fail(err, MU_EAUTH, "the join token was altered: its public key is invalid");
-	crypto_box_keypair(sent.reply_public, sent.reply_secret);
-	mu_buf_grow(&plain, AT_CLAIMS);
-	memcpy(plain.data + AT_REPLY_KEY, sent.reply_public, KEY_BYTES);
-	mu_put_be32(plain.data + AT_CLAIMS_LEN, (uint32_t)token->claims_len);
-	mu_buf_add(&plain, token->claims, token->claims_len);
-	mu_buf_add(&plain, body.data, body.len);
-	crypto_generichash(plain.data, KEY_BYTES, plain.data + KEY_BYTES, plain.len - KEY_BYTES, token->key,
-			   KEY_BYTES);
-	mu_buf_add(out, request_magic, sizeof request_magic);
-	if (crypto_box_seal(mu_buf_grow(out, plain.len + crypto_box_SEALBYTES), plain.data, plain.len,
-			    cluster) != 0)
-		return mu_fail(err, MU_EAUTH, "the join token was altered: its public key is invalid");
-	mu_hash_bytes(out->data + start, out->len - start, &sent.request);
-	*ret_sent = sent;
-	sodium_memzero(&sent, sizeof sent);
-	return 0;
-}
-
-bool auth_join_is_request(struct mu_view bytes)
-{
-	return bytes.len >= sizeof request_magic &&
-	       memcmp(bytes.data, request_magic, sizeof request_magic) == 0;
-}
-
-/* The plain text in ARENA, at least AT_CLAIMS bytes; empty if BYTES were not sealed to this cluster. */
-static struct mu_view unseal(const struct auth_keys *keys, struct mu_view bytes, struct mu_arena *arena)
-{
-	const size_t overhead = sizeof request_magic + crypto_box_SEALBYTES;
-	uint8_t public[KEY_BYTES], secret[KEY_BYTES];
-
-	if (!keys->has_secret || bytes.len < overhead + AT_CLAIMS || bytes.len > REQUEST_BYTES_MAX)
-		return (struct mu_view){0};
-	uint8_t *plain = mu_arena_alloc(arena, bytes.len - overhead);
-	bool opened = crypto_sign_ed25519_sk_to_curve25519(secret, keys->cluster_secret) == 0 &&
-		      crypto_scalarmult_base(public, secret) == 0 &&
-		      crypto_box_seal_open(plain, bytes.data + sizeof request_magic,
-					   bytes.len - sizeof request_magic, public, secret) == 0;
-	sodium_memzero(secret, sizeof secret);
-	return (struct mu_view){plain, opened ? bytes.len - overhead : 0};
-}
-
-static bool is_authentic(const struct auth_keys *keys, struct mu_view plain, size_t claims_len)
-{
-	uint8_t key[KEY_BYTES], mac[KEY_BYTES];
-
-	if (claims_len < CLAIM_ADDRESS || claims_len > plain.len - AT_CLAIMS)
+	if (!keys || !keys->has_secret || bytes.len < CLAIM_ADDRESS + KEY_BYTES)
 		return false;
-	derive_key(keys->cluster_secret, plain.data + AT_CLAIMS, claims_len, key);
-	crypto_generichash(mac, sizeof mac, plain.data + KEY_BYTES, plain.len - KEY_BYTES, key, sizeof key);
+	auth__sodium();
+	derive_key(keys->cluster_secret, bytes.data, bytes.len - KEY_BYTES, key);
+	bool is_equal = sodium_memcmp(key, bytes.data + bytes.len - KEY_BYTES, sizeof key) == 0;
+
 	sodium_memzero(key, sizeof key);
-	return sodium_memcmp(mac, plain.data, sizeof mac) == 0;
+	return is_equal;
 }
 
-int auth_join_verify(const struct auth_keys *keys, struct mu_view bytes, const struct wire_peer *peer,
-		     int64_t now_usec, struct mu_arena *arena, struct auth_who *ret_who,
-		     struct mu_view *ret_body, struct mu_err *err)
+int auth_join_identify(const struct auth_verifier *verifier, struct mu_view bytes, struct auth_who *who,
+		       struct mu_err *err)
 {
-	const char *host = peer->address + (*peer->address == '['), *colon = strrchr(host, ':');
-	int host_len = colon ? (int)(colon - host) - (host != peer->address) : (int)strlen(host);
+	if (!is_authentic(verifier->keys, bytes))
+		return mu_fail(
+		    err, MU_EAUTH,
+		    "the join token was altered or not issued by this cluster, or the cluster's key has "
+		    "been rotated");
+	int64_t expiry_usec = expiry_usec_of(bytes.data);
 
-	auth__sodium();
-	*ret_who = (struct auth_who){.uid = UINT32_MAX, .gid = UINT32_MAX, .sign_reply = true};
-	(void)snprintf(ret_who->host, sizeof ret_who->host, "%.*s", host_len, host);
-	mu_hash_bytes(bytes.data, bytes.len, &ret_who->request);
-	struct mu_view plain = unseal(keys, bytes, arena);
-	if (!plain.len)
-		return mu_fail(err, MU_EAUTH, "the join token belongs to another cluster");
-	size_t claims_len = mu_get_be32(plain.data + AT_CLAIMS_LEN);
-	if (!is_authentic(keys, plain, claims_len))
-		return mu_fail(err, MU_EAUTH, "the join token was altered or not issued by this cluster");
-	int64_t expiry_usec = expiry_usec_of(plain.data + AT_CLAIMS);
-	if (now_usec >= expiry_usec)
+	if (verifier->now_usec >= expiry_usec)
 		return mu_fail(
 		    err, MU_EAUTH,
 		    "the join token expired %lld s ago; create a new one with `muster controller token`",
-		    (long long)((now_usec - expiry_usec) / USEC_PER_SEC));
-	ret_who->seal_reply = ret_who->encrypted = true;
-	memcpy(ret_who->reply_key, plain.data + AT_REPLY_KEY, KEY_BYTES);
-	ret_who->credential = MU_CREDENTIAL_JOIN_TOKEN;
-	mu_hash_bytes(plain.data + AT_CLAIMS, claims_len, &ret_who->join_token);
-	*ret_body = (struct mu_view){plain.data + AT_CLAIMS + claims_len, plain.len - AT_CLAIMS - claims_len};
+		    (long long)((verifier->now_usec - expiry_usec) / USEC_PER_SEC));
+	who->credential = MU_CREDENTIAL_JOIN_TOKEN;
+	mu_hash_bytes(bytes.data, bytes.len - KEY_BYTES, &who->join_token);
 	return 0;
 }
 

@@ -39,9 +39,16 @@ void auth_munge_info(const char *info)
 	}
 }
 
-int auth__munge_ttl_sec(void)
+struct mu_hash auth__channel_mark(const char *purpose, const struct tls_channel *channel)
 {
-	return ttl_sec;
+	struct mu_hasher hasher;
+	struct mu_hash mark;
+
+	mu_hasher_init(&hasher);
+	mu_hasher_add(&hasher, purpose, strlen(purpose));
+	mu_hasher_add(&hasher, channel->binding, sizeof channel->binding);
+	mu_hasher_done(&hasher, &mark);
+	return mark;
 }
 
 static munge_ctx_t new_context(void)
@@ -65,7 +72,7 @@ int auth__munge_encode_for(const struct mu_hash *mark, uint32_t uid, struct mu_b
 	munge_ctx_t m = new_context();
 	/* The mark is no secret: the credential need not be encrypted, only authenticated. */
 	munge_ctx_set(m, MUNGE_OPT_CIPHER_TYPE, MUNGE_CIPHER_NONE);
-	munge_ctx_set(m, MUNGE_OPT_TTL, auth__munge_ttl_sec());
+	munge_ctx_set(m, MUNGE_OPT_TTL, (int)ttl_sec);
 	munge_ctx_set(m, MUNGE_OPT_UID_RESTRICTION, (uid_t)uid);
 	munge_err_t r = munge_encode(&text, m, mark->b, sizeof mark->b);
 	int code = 0;
@@ -107,7 +114,7 @@ int auth__munge_decode(struct mu_view credential, const struct mu_hash *mark, ui
 		code = mu_fail_cause(err, MU_EAUTH, cause_of(r), "MUNGE rejected the credential: %s",
 			       why ? why : munge_strerror(r));
 	} else if (len != (int)sizeof mark->b || memcmp(payload, mark->b, sizeof mark->b) != 0) {
-		code = mu_fail(err, MU_EAUTH, "the MUNGE credential belongs to another request");
+		code = mu_fail(err, MU_EAUTH, "the MUNGE credential was made for another connection");
 	} else {
 		*ret_uid = uid;
 		*ret_gid = gid;

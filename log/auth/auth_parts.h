@@ -1,4 +1,4 @@
-/* log/auth/auth_parts.h: what the files of auth share and nobody else includes. */
+/* log/auth/auth_parts.h: what the files of auth share. Only log/previous/ includes it too. */
 #ifndef LOG_AUTH_PARTS_H
 #define LOG_AUTH_PARTS_H
 
@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "log/auth/auth.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 #include "proto/base/hash.h"
@@ -13,48 +14,35 @@
 /* Prepares libsodium once. Any thread. */
 void auth__sodium(void);
 
+/* What a MUNGE credential for PURPOSE proves on CHANNEL. */
+struct mu_hash auth__channel_mark(const char *purpose, const struct tls_channel *channel);
 /* A credential for MARK as text in OUT. 0 or MU_EAUTH. */
 int auth__munge_encode(const struct mu_hash *mark, struct mu_buf *out, struct mu_err *err);
 /* The same, but only UID can decode it. */
 int auth__munge_encode_for(const struct mu_hash *mark, uint32_t uid, struct mu_buf *out, struct mu_err *err);
-/* The lifetime of credentials: ttl= of AuthInfo, or AUTH_WINDOW_SEC. */
-int auth__munge_ttl_sec(void);
 /* The identity behind CREDENTIAL, which must carry MARK. RET_AGAIN: this host's daemon has decoded it before.
  * 0 or MU_EAUTH. Blocks. */
 int auth__munge_decode(struct mu_view credential, const struct mu_hash *mark, uint32_t *ret_uid,
 		       uint32_t *ret_gid, bool *ret_again, struct mu_err *err);
 
-/* Credentials by token (auth_token.c), which lie where one of MUNGE would. */
-bool auth__is_token(struct mu_view credential);
-struct auth_keys;
-struct auth_bearer;
-struct auth_who;
-struct mu_arena;
-int auth__token_encode(const struct auth_keys *keys, const struct auth_bearer *bearer, int64_t now_usec,
-		       const struct mu_hash *mark, struct mu_buf *out, struct mu_err *err);
-/* Sets the user in WHO from CREDENTIAL, which must carry MARK and be of this moment. 0 or MU_EAUTH. */
-int auth__token_decode(const struct auth_keys *keys, struct mu_view credential, const struct mu_hash *mark,
-		       int64_t now_usec, struct mu_arena *arena, struct auth_who *who, struct mu_err *err);
+/* Makes WHO the node NAME, and gives the key that it has yet to prove. 0, or MU_EAUTH if it is not enrolled. */
+int auth__node_key(const struct auth_verifier *verifier, struct mu_view name, struct auth_who *who,
+		   uint8_t ret_public[32], struct mu_err *err);
+
+/* Why a client has not got the cluster key from SERVER. */
+int auth__report_key_refusal(const char *server, enum mu_cause cause, struct mu_view text, struct mu_err *err);
+int auth__report_no_key(const char *server, struct mu_err *err);
+
+/* 0, or MU_EAUTH if this server accepts no tokens. */
+int auth__tokens_check_enabled(const struct auth_keys *keys, struct mu_err *err);
+/* Sets the user in WHO from BEARER, whose token may be NULL. 0 or MU_EAUTH. */
+int auth__token_identify(const struct auth_verifier *verifier, const struct auth_bearer *bearer,
+			 struct auth_who *who, struct mu_err *err);
 /* Held for reading while the keys of a token checker are used, and for writing while they are replaced. */
 extern pthread_rwlock_t auth__token_keys_lock;
 /* The HS256 key that is derived from the cluster's secret. */
 void auth__token_key(const uint8_t secret[64], struct mu_hash *ret);
 #define AUTH__TOKEN_FOREIGN \
 	"the token was not issued by this cluster, nor signed with a key in the controller's AuthAltParameters"
-
-/* What is remembered of a credential that was accepted. */
-struct auth__seen {
-	struct mu_hash mark;	   /* what it proved */
-	struct mu_hash credential; /* its own bytes */
-	char host[64];
-	uint32_t uid, gid;
-	uint32_t times;
-	int64_t until_usec;
-};
-/* Finds MARK; true and a copy in RET, whose use is counted. */
-bool auth__seen_find(const struct mu_hash *mark, int64_t now_usec, struct auth__seen *ret);
-/* Remembers NEW, instead of an older one of the same mark. 0, or MU_EBUSY when AUTH_SEEN_MAX are remembered.
- */
-int auth__seen_add(const struct auth__seen *new_one, int64_t now_usec);
 
 #endif

@@ -7,8 +7,8 @@
  * cluster.rotations beside cluster.pub has one on each line, in hexadecimal, oldest first. A new secret never crosses a
  * link that the old one protects.
  *
- * A server refuses a request that is sealed to another key with MU_ENOTREADY, and attaches its records. From then on the
- * client's whole process uses and trusts only the new key, so its retry succeeds. Any thread. */
+ * A client that meets an unknown key asks the server for its records (auth_discover.h). From then on the client's whole
+ * process trusts only the new key. Any thread. */
 #ifndef LOG_AUTH_ROTATION_H
 #define LOG_AUTH_ROTATION_H
 

@@ -8,7 +8,9 @@
 #include <unistd.h>
 
 #include "log/auth/auth_discover.h"
+#include "log/client/discover.h"
 #include "log/os/clock.h"
+#include "log/previous/sealed.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
@@ -91,35 +93,51 @@ void client_close(struct client *client)
 	client->remote = wire_client_free(client->remote);
 }
 
-static int seal(const struct client_route *route, struct mu_view body, struct mu_buf *out,
-		struct auth_sent *sent, struct mu_err *err)
-{
-	int64_t now_usec = clock_wall_usec() + route->clock_offset_usec;
+struct question {
+	const struct client_route *route;
+	struct mu_view body, reply;
+	struct mu_buf *received;
+	struct mu_arena *arena;
+};
 
-	if (route->node)
-		return auth_seal_node(route->keys, route->node, now_usec, body, out, sent, err);
-	if (route->bearer)
-		return auth_seal_token(route->keys, route->bearer, now_usec, body, out, sent, err);
-	if (route->join)
-		return auth_join_seal(route->join, body, out, sent, err);
-	return auth_seal_user(route->keys, body, route->keys != NULL, out, sent, err);
+static int ask_on_link(void *arg, struct dialog_link *link, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf request = {0};
+	struct question *q = arg;
+	const struct client_route *route = q->route;
+	const struct tls_channel *channel = link->transport == DIALOG_TLS ? &link->channel : NULL;
+
+	mu_buf_reset(q->received);
+	if (link->transport != DIALOG_UNIX && !(route->keys && route->keys->has_public))
+		return mu_fail(err, MU_EAUTH, "a request over the network needs the cluster's public key");
+	if (link->transport == DIALOG_PLAIN)
+		return previous_exchange(link, route->keys, &route->sender, q->body, q->received, q->arena,
+					 &q->reply, err);
+	int rc = channel ? auth_discover_check_server(link, route->keys->cluster_public, err) : 0;
+
+	if (!rc)
+		rc = auth_request_pack(&route->sender, channel, q->body, &request, err);
+	if (!rc)
+		rc = link->exchange(link, (struct mu_view){request.data, request.len}, DIALOG_MAY_ACT,
+				    q->received, err);
+	return rc ? rc
+		  : auth_reply_unpack((struct mu_view){q->received->data, q->received->len}, &q->reply, err);
 }
 
 int client_exchange_bytes(const struct client_route *route, struct mu_view body, struct mu_buf *received,
 			  struct mu_arena *arena, struct mu_view *ret_reply, struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
-	struct auth_sent sent = {0};
-	int rc = seal(route, body, &out, &sent, err);
-	struct mu_view request = {out.data, out.len};
+	struct question q = {.route = route, .body = body, .received = received, .arena = arena};
+	struct dialog dialog = {.run = ask_on_link, .arg = &q};
+
+	if (route->keys && route->keys->has_node)
+		dialog.secret = route->keys->node_secret;
+	int rc = route->send ? route->send(route->arg, &dialog, route->timeout_msec, err)
+			     : wire_request(route->wire, &dialog, route->timeout_msec, err);
 
 	if (!rc)
-		rc = route->send ? route->send(route->arg, request, route->timeout_msec, received, err)
-				 : wire_request(route->wire, request, route->timeout_msec, received, err);
-	if (rc)
-		return rc;
-	return auth_open_reply(route->keys, &sent, (struct mu_view){received->data, received->len}, arena,
-			       ret_reply, err);
+		*ret_reply = q.reply;
+	return rc;
 }
 
 int client_exchange(const struct client_route *route, struct mu_view body, struct mu_arena *arena,
@@ -160,15 +178,13 @@ static int exchange_once(struct exchange *x, bool local, unsigned timeout_msec, 
 {
 	struct client *client = x->client;
 	struct wire_client *wire = local ? client->local : client->remote;
-	struct client_route route = {.keys = local && !client->node ? NULL : &client->keys,
-				     .node = client->node,
-				     .clock_offset_usec = client->clock_offset_usec,
-				     .wire = wire,
-				     .timeout_msec = timeout_msec};
+	struct client_route route = {
+	    .keys = &client->keys, .sender.node = client->node, .wire = wire, .timeout_msec = timeout_msec};
 	int rc = 0;
 
 	if (!local && !client->keys.has_public) {
-		rc = auth_discover(wire, client->slurm_user, timeout_msec, client->keys.cluster_public, err);
+		rc =
+		    client_discover(wire, client->slurm_user, timeout_msec, client->keys.cluster_public, err);
 		client->keys.has_public = rc == 0;
 	}
 	if (!rc)
@@ -206,7 +222,7 @@ int client_request(struct client *client, const Mu__Request *request, unsigned t
 	if (getrandom(nonce, sizeof nonce, 0) != (ssize_t)sizeof nonce)
 		return mu_fail(err, MU_EIO, "cannot generate a request ID: %s", strerror(errno));
 	id.has_birth_usec = id.has_nonce = true;
-	id.birth_usec = clock_wall_usec() + client->clock_offset_usec;
+	id.birth_usec = clock_wall_usec();
 	id.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
 	sent.id = &id;
 	sent.client = "muster " MU_VERSION;
@@ -214,7 +230,7 @@ int client_request(struct client *client, const Mu__Request *request, unsigned t
 
 	struct exchange x = {
 	    .client = client, .body = {body.data, body.len}, .arena = arena, .deadline_usec = deadline};
-	int rc = client->local ? exchange_once(&x, true, LOCAL_MSEC, err) : MU_ECONNECT;
+	int rc = client->local && !client->node ? exchange_once(&x, true, LOCAL_MSEC, err) : MU_ECONNECT;
 
 	if (client_is_unreachable(rc))
 		rc = exchange_once(&x, false, timeout_msec, err);

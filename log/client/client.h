@@ -10,21 +10,18 @@
 
 /* How one request is authenticated and carried. Pointers are borrowed. */
 struct client_route {
-	const struct auth_keys *keys; /* NULL on a Unix socket, where the kernel identifies the user */
-	/* At most one of these three. With KEYS and none of them, MUNGE identifies the user. */
-	const char *node;
-	const struct auth_bearer *bearer;
-	const struct auth_join_token *join;
-	int64_t clock_offset_usec;
+	const struct auth_keys
+	    *keys; /* the cluster's public key, and a node's own; may be NULL on a Unix socket */
+	struct auth_sender sender; /* on a Unix socket, only the user of the process */
 	struct wire_client *wire;
 	/* If set, it replaces wire_request on WIRE. */
-	int (*send)(void *arg, struct mu_view request, unsigned timeout_msec, struct mu_buf *out,
-		    struct mu_err *err);
+	int (*send)(void *arg, const struct dialog *dialog, unsigned timeout_msec, struct mu_err *err);
 	void *arg;
 	unsigned timeout_msec;
 };
 
-/* Seals the encoded request BODY, sends it, and verifies the reply. RET_REPLY lies in RECEIVED or ARENA. */
+/* Sends the encoded request BODY with its credential, to a server that has proven the cluster's key. RET_REPLY lies in
+ * RECEIVED or ARENA. */
 int client_exchange_bytes(const struct client_route *route, struct mu_view body, struct mu_buf *received,
 			  struct mu_arena *arena, struct mu_view *ret_reply, struct mu_err *err);
 
@@ -39,10 +36,9 @@ int client_request_socket(const char *path, const Mu__Request *request, unsigned
 /* A client that finds a controller and retries. Zero it, open it, then set the public fields that apply. */
 struct client {
 	size_t servers;
-	struct auth_keys keys;	   /* without the cluster's public key, it is discovered through MUNGE */
-	const char *slurm_user;	   /* as auth_discover takes it; borrowed */
-	const char *node;	   /* sign with this node's key; NULL: act as the calling user */
-	int64_t clock_offset_usec; /* added to this host's clock */
+	struct auth_keys keys;	/* without the cluster's public key, it is discovered through MUNGE */
+	const char *slurm_user; /* as auth_discover takes it; borrowed */
+	const char *node;	/* act as this node, over TCP; NULL: act as the calling user */
 	struct wire_client *local, *remote;
 };
 

@@ -62,6 +62,8 @@
 #include "log/ctld/watch/replica_nodes.h"
 #include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
+#include "log/previous/ctld/senders.h"
+#include "log/previous/ctld/window.h"
 #include "proto/base/alloc.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
@@ -145,6 +147,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	ctl_revocations_follow(c->st, &c->changes);
 	ctl_member_refresh(c);
 	atomic_store(&c->feature_version, sch_level(c->st));
+	previous_window_follow(0, c->st);
 	ctl_pass_end(c, pos, c->passing);
 	c->passing = false;
 	if (pos % CTL_DIGEST_EVERY == 0)
@@ -347,14 +350,6 @@ static void on_say(void *arg, const char *sentence)
 	diag_info("%s", sentence);
 }
 
-/* An empty controller has feature version 0: it may be joining a cluster that is being upgraded. */
-static bool allows_previous_protocol(void *arg)
-{
-	const struct ctl *c = arg;
-
-	return sch_level(c->st) <= MU_PREVIOUS_LEVEL;
-}
-
 void ctl_core_hooks(struct log_hooks *hooks)
 {
 	*hooks = (struct log_hooks){
@@ -367,7 +362,7 @@ void ctl_core_hooks(struct log_hooks *hooks)
 		.message = on_message,
 		.fatal = on_fatal,
 		.say = on_say,
-		.allows_previous_protocol = allows_previous_protocol,
+		.allows_previous_protocol = previous_window_allows_peers,
 	};
 }
 
@@ -463,6 +458,8 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_removed_users_housekeeping(c);
 	ctl_triggers_housekeeping(c);
 	ctl_upgrade_housekeeping(c);
+	previous_window_housekeeping(c);
+	previous_senders_housekeeping();
 	ctl_filter_pool_housekeeping(c);
 	if (c->waiting)
 		ctl_req_retry_waiting(c);

@@ -51,6 +51,7 @@
 #include "log/net/stream.h"
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
+#include "log/previous/ctld/window.h"
 #include "log/os/files.h"
 #include "log/os/pidfile.h"
 #include "proto/config/conf.h"
@@ -521,6 +522,7 @@ static void start_or_die(struct ctl *c)
 	ctl_revocations_follow(c->st, NULL);
 	ctl_member_refresh(c);
 	atomic_store(&c->feature_version, sch_level(c->st));
+	previous_window_follow(0, c->st);
 	if (ctl_pass_open(c, &err))
 		diag_fatal("%s", err.text);
 	if (ctl_project_start(c, &err) || ctl_reply_start(c, &err) || ctl_readers_start(c, &err) || open_replica(c, &err) || ctl_edge_open(c, &err))

@@ -11,6 +11,7 @@ musterd_exe = executable('musterd', files(
     '../net/metrics_server.c', 'metrics/endpoint.c', 'metrics/samples.c', 'metrics/workload.c',
     'metrics/rows.c', 'metrics/slurm_access.c', 'metrics/slurm_endpoint.c', 'metrics/slurm_pages.c',
     'commit/decide.c', 'commit/id_skip.c', 'commit/pass.c', 'commit/propose.c', 'commit/restore_hold.c', 'commit/split.c', 'commit/unfinished.c',
+    '../previous/ctld/senders.c', '../previous/ctld/window.c',
     'policy/level_hold.c', 'policy/remote_admin.c', 'policy/upgrade.c',
     'site/power.c', 'site/program.c', 'site/program_notes.c',
     'site/jobcomp.c', 'site/jobcomp_file.c', 'site/jobcomp_text.c',

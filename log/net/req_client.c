@@ -30,6 +30,7 @@
 #include <sanitizer/lsan_interface.h>
 #endif
 
+#include "log/net/nng_engine.h"
 #include "log/net/stream.h"
 #include "log/net/wire.h"
 #include "log/os/clock.h"
@@ -60,8 +61,12 @@ struct req_client {
 	unsigned unanswered;
 	unsigned patience_msec; /* 0: half of the remaining time */
 	nng_socket socket;
-	nng_aio *aio;		   /* NULL until the socket is open */
-	struct wire_client *plain; /* replaces the dialer for an address that nng cannot dial */
+	nng_aio *aio;		       /* NULL until the socket is open */
+	struct wire_client *plain;     /* replaces the dialer for an address that nng cannot dial */
+	struct nng_engine_config *tls; /* of the dialer, unless that is for a Unix socket */
+	struct dialog_link link;
+	int64_t attempt_usec; /* the deadline of the present attempt */
+	bool has_failed;      /* the connection has, in that attempt */
 
 	pthread_mutex_t lock; /* guards the rest against nng's threads; never held while closing */
 	pthread_cond_t changed;
@@ -151,12 +156,17 @@ static void on_pipe_event(nng_pipe pipe, nng_pipe_ev event, void *arg)
 			c->pipe = pipe;
 			c->fd = find_descriptor(pipe, &c->peer);
 			set_keepalive(c->fd, c->dead_host_msec);
+			if (c->tls)
+				nng_engine_config_watch(c->tls, c->fd);
 		}
 	} else if (nng_pipe_id(pipe) == nng_pipe_id(c->pipe)) {
 		c->events |= event == NNG_PIPE_EV_ADD_POST ? CONNECTED : DISCONNECTED;
 		pthread_cond_signal(&c->changed);
 	}
 	pthread_mutex_unlock(&c->lock);
+	/* The descriptor of a connection that has ended already cannot be found. */
+	if (event == NNG_PIPE_EV_ADD_PRE && nng_pipe_get_addr(pipe, NNG_OPT_REMADDR, &(nng_sockaddr){0}))
+		(void)nng_pipe_close(pipe);
 }
 
 static void on_completion(void *arg)
@@ -198,6 +208,8 @@ static int open_socket(struct req_client *c, struct mu_err *err)
 	(void)pthread_sigmask(SIG_SETMASK, &all, &before); /* nng's threads inherit the mask */
 	pthread_mutex_lock(&lock);
 	int rv = nng_req0_open(&c->socket);
+	if (!rv && nng_engine_register())
+		abort(); /* The library is not the one whose headers this was compiled with. */
 	pthread_mutex_unlock(&lock);
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (rv)
@@ -235,16 +247,17 @@ static void disconnect(struct req_client *c)
 	if (nng_dialer_id(dialer) > 0)
 		close_dialer(dialer);
 	c->plain = wire_client_free(c->plain);
+	c->tls = nng_engine_config_free(c->tls);
 	c->rotated = false;
 }
 
-/* Finds where ADDRESS accepts a connection and greets as a REP socket does. */
+/* Finds where ADDRESS accepts a connection, and waits for its server's first byte. That is the beginning of a hello on a
+ * Unix socket. Over TCP it is the alert with which TLS refuses an empty ClientHello, which costs the server no
+ * cryptography. */
 static int probe(const char *address, int connect_msec, int64_t deadline_usec,
-		 struct sockaddr_storage *ret_peer, struct mu_err *err)
+		 struct sockaddr_storage *ret_peer, uint8_t *ret_first, struct mu_err *err)
 {
-	static const uint8_t expected[] = {0, 'S', 'P', 0, 0, 0x31, 0, 0};
-	static const uint8_t own[] = {0, 'S', 'P', 0, 0, 0x30, 0, 0};
-	uint8_t greeting[sizeof expected];
+	static const uint8_t empty_hello[] = {TLS_FIRST_BYTE, 3, 1, 0, 4, 1, 0, 0, 0};
 	socklen_t size = sizeof *ret_peer;
 	struct pollfd p = {.events = POLLIN};
 	int ready, wait_msec = clock_left_msec(deadline_within(connect_msec, deadline_usec));
@@ -252,18 +265,17 @@ static int probe(const char *address, int connect_msec, int64_t deadline_usec,
 
 	if (code)
 		return code;
-	/* A server that also speaks HTTP waits for the first byte. A failure shows below. */
-	(void)send(p.fd, own, sizeof own, MSG_NOSIGNAL | MSG_DONTWAIT);
+	bool is_connected = getpeername(p.fd, (struct sockaddr *)ret_peer, &size) == 0;
+
+	if (is_connected && ret_peer->ss_family != AF_UNIX) /* A failure shows below. */
+		(void)send(p.fd, empty_hello, sizeof empty_hello, MSG_NOSIGNAL | MSG_DONTWAIT);
 	do
 		ready = poll(&p, 1, clock_left_msec(deadline_usec));
 	while (ready < 0 && errno == EINTR);
-	ssize_t n = ready > 0 ? recv(p.fd, greeting, sizeof greeting, MSG_DONTWAIT) : 0;
 	if (ready == 0)
 		code = mu_fail(err, MU_ETIMEOUT, "%s is not responding", address);
-	else if (n <= 0 || getpeername(p.fd, (struct sockaddr *)ret_peer, &size))
+	else if (!is_connected || recv(p.fd, ret_first, 1, MSG_DONTWAIT) != 1)
 		code = mu_fail(err, MU_EIO, "connection to %s lost while connecting", address);
-	else if (memcmp(greeting, expected, (size_t)n) != 0)
-		code = mu_fail(err, MU_EPROTO, "the service at %s is not a Muster controller", address);
 	(void)close(p.fd);
 	return code;
 }
@@ -280,8 +292,8 @@ static bool format_tcp_url(const struct sockaddr_storage *peer, char ret_url[URL
 	    getaddrinfo(host, NULL, &hints, &found))
 		return false;
 	freeaddrinfo(found);
-	(void)snprintf(ret_url, URL_BYTES, peer->ss_family == AF_INET6 ? "tcp://[%s]:%s" : "tcp://%s:%s",
-		       host, port);
+	(void)snprintf(ret_url, URL_BYTES,
+		       peer->ss_family == AF_INET6 ? "tls+tcp://[%s]:%s" : "tls+tcp://%s:%s", host, port);
 	return true;
 }
 
@@ -307,36 +319,25 @@ static int create_dialer(const struct req_client *c, const char *url, nng_dialer
 	return rv;
 }
 
-static int connect_current(struct req_client *c, int connect_msec, int64_t deadline_usec, struct mu_err *err)
+static int dial(struct req_client *c, const char *url, const struct sockaddr_storage *peer,
+		struct mu_err *err)
 {
 	const char *address = c->addresses[c->current];
-	struct sockaddr_storage peer = {0};
-	char url[URL_BYTES];
 	nng_dialer dialer;
-	int code = c->aio ? 0 : open_socket(c, err);
+	int rv = create_dialer(c, url, &dialer);
 
-	if (!code)
-		code = probe(address, connect_msec,
-			     c->patience_msec ? deadline_within(DIAL_MSEC, deadline_usec) : deadline_usec,
-			     &peer, err);
-	if (code)
-		return code;
-	if (peer.ss_family != AF_UNIX && !format_tcp_url(&peer, url)) {
-		c->plain = wire_client_new(&address, 1);
-		wire_client_single_round(c->plain, true);
-		return 0;
-	}
-	int rv = create_dialer(c, peer.ss_family == AF_UNIX ? address : url, &dialer);
 	if (!rv) {
 		bool is_quick = c->patience_msec && c->patience_msec < QUICK_PATIENCE_MSEC;
 
 		pthread_mutex_lock(&c->lock);
 		c->dialer = dialer;
-		c->peer = peer;
+		c->peer = *peer;
 		c->dead_host_msec = is_quick ? QUICK_DEAD_HOST_MSEC : DEAD_HOST_MSEC;
 		pthread_mutex_unlock(&c->lock);
 		rv = nng_dialer_set_size(dialer, NNG_OPT_RECVMAXSZ, WIRE_MAX_REPLY + REQUEST_ID_BYTES);
 	}
+	if (!rv && c->tls)
+		rv = nng_dialer_set_ptr(dialer, NNG_OPT_TLS_CONFIG, nng_engine_config_option(c->tls));
 	if (!rv)
 		rv = nng_dialer_set_ms(dialer, NNG_OPT_RECONNMINT, REDIAL_MSEC);
 	if (!rv)
@@ -345,6 +346,39 @@ static int connect_current(struct req_client *c, int connect_msec, int64_t deadl
 		return mu_fail(err, MU_ECONNECT, "cannot connect to %s: %s", address, nng_strerror(rv));
 	if (!wait_for_dial(c))
 		return mu_fail(err, MU_ETIMEOUT, "%s is not responding", address);
+	return 0;
+}
+
+static int connect_current(struct req_client *c, int connect_msec, const uint8_t *secret, struct mu_err *err)
+{
+	const char *address = c->addresses[c->current];
+	int64_t probe_usec = c->patience_msec ? deadline_within(DIAL_MSEC, c->attempt_usec) : c->attempt_usec;
+	struct sockaddr_storage peer = {0};
+	char url[URL_BYTES];
+	uint8_t first = 0;
+	int code = c->aio ? 0 : open_socket(c, err);
+
+	if (!code)
+		code = probe(address, connect_msec, probe_usec, &peer, &first, err);
+	if (code)
+		return code;
+	c->link = (struct dialog_link){.address = address, .transport = DIALOG_UNIX, .owner = c};
+	if (peer.ss_family == AF_UNIX)
+		return dial(c, address, &peer, err);
+	/* The other client also knows what to do with a server that has no TLS. */
+	if (first != TLS_ALERT_BYTE || !format_tcp_url(&peer, url)) {
+		c->plain = wire_client_new(&address, 1);
+		wire_client_single_round(c->plain, true);
+		return 0;
+	}
+	code = nng_engine_config_new(secret, &c->tls, err);
+	if (!code)
+		code = dial(c, url, &peer, err);
+	if (code)
+		return code;
+	/* nng reports a pipe only after the hellos, which follow the handshake. */
+	c->link.transport = DIALOG_TLS;
+	c->link.channel = *nng_engine_config_channel(c->tls);
 	return 0;
 }
 
@@ -371,16 +405,11 @@ static int run_operation(struct req_client *c, void (*start)(nng_socket, nng_aio
 	return mu_fail(err, MU_EIO, "connection to %s lost while waiting for the reply", address);
 }
 
-static int exchange(struct req_client *c, struct mu_view request, int64_t deadline_usec, struct mu_buf *out,
-		    struct mu_err *err)
+static int send_and_receive(struct req_client *c, struct mu_view request, struct mu_buf *out,
+			    struct mu_err *err)
 {
 	nng_msg *message;
 
-	if (c->plain) {
-		int msec = clock_left_msec(deadline_usec);
-
-		return wire_request(c->plain, request, (unsigned)msec, out, err);
-	}
 	if (nng_msg_alloc(&message, 0) || nng_msg_append(message, request.data, request.len))
 		abort();
 #ifdef __SANITIZE_ADDRESS__
@@ -388,19 +417,50 @@ static int exchange(struct req_client *c, struct mu_view request, int64_t deadli
 	__lsan_ignore_object(message);
 #endif
 	nng_aio_set_msg(c->aio, message);
+	if (c->tls)
+		nng_engine_config_announce(c->tls, message);
 	/* The send must end first: nng 1.5.2 crashes if a receive is cancelled during it. */
-	int code = run_operation(c, nng_send_aio, deadline_usec, err);
+	int code = run_operation(c, nng_send_aio, c->attempt_usec, err);
 	if (code) {
 		nng_msg_free(message);
 		return code;
 	}
-	code = run_operation(c, nng_recv_aio, deadline_usec, err);
+	code = run_operation(c, nng_recv_aio, c->attempt_usec, err);
 	if (code)
 		return code;
 	message = nng_aio_get_msg(c->aio);
 	mu_buf_add(out, nng_msg_body(message), nng_msg_len(message));
 	nng_msg_free(message);
 	return 0;
+}
+
+static int exchange(struct dialog_link *link, struct mu_view message, enum dialog_effect effect,
+		    struct mu_buf *out, struct mu_err *err)
+{
+	struct req_client *c = link->owner;
+	int code = wire_check_size(message, err);
+
+	if (code)
+		return code;
+	code = send_and_receive(c, message, out, err);
+	c->has_failed = code != 0;
+	if (code && effect == DIALOG_MAY_ACT)
+		c->unanswered++;
+	return code;
+}
+
+static int run_dialog(struct req_client *c, const struct dialog *dialog, struct mu_err *err)
+{
+	if (!c->plain) {
+		c->link.exchange = exchange;
+		return dialog->run(dialog->arg, &c->link, err);
+	}
+	unsigned before = wire_client_unanswered(c->plain);
+	int code = wire_request(c->plain, dialog, (unsigned)clock_left_msec(c->attempt_usec), err);
+
+	c->unanswered += wire_client_unanswered(c->plain) - before;
+	c->has_failed = code == MU_ECONNECT || code == MU_ETIMEOUT;
+	return code;
 }
 
 /* A server that hangs may use half of the remaining time, if there is another one to try. */
@@ -415,16 +475,8 @@ static int64_t attempt_deadline(const struct req_client *c, unsigned timeouts, i
 	return deadline_within(msec < ATTEMPT_MIN_MSEC ? ATTEMPT_MIN_MSEC : msec, deadline_usec);
 }
 
-/* With a patience, the address after a Unix socket is the same server's. */
-static void leave_server(struct req_client *c)
-{
-	bool pair = c->patience_msec && strncmp(c->addresses[c->current], "ipc://", strlen("ipc://")) == 0;
-
-	c->current = (c->current + 1 + pair) % c->count;
-}
-
-int req_client_request(struct req_client *c, struct mu_view request, unsigned timeout_msec,
-		       struct mu_buf *out, struct mu_err *err)
+int req_client_request(struct req_client *c, const struct dialog *dialog, unsigned timeout_msec,
+		       struct mu_err *err)
 {
 	int64_t deadline_usec = clock_mono_usec() + (int64_t)timeout_msec * 1000;
 	int pause_msec = PAUSE_MIN_MSEC;
@@ -435,35 +487,29 @@ int req_client_request(struct req_client *c, struct mu_view request, unsigned ti
 
 	if (c->count == 0)
 		return mu_fail(err, MU_EINVAL, "no controller address is configured");
-	if (request.len > WIRE_MAX_TCP - REQUEST_ID_BYTES)
-		return mu_fail(err, MU_ELIMIT, "a request of %zu bytes is too large; the limit is %d",
-			       request.len, WIRE_MAX_TCP - REQUEST_ID_BYTES);
 	if (c->rotated || wait_for_events(c, DISCONNECTED, 0))
 		disconnect(c);
 	do {
-		int64_t attempt_usec = attempt_deadline(c, timeouts, deadline_usec);
 		bool reused = c->plain || nng_dialer_id(c->dialer) > 0;
 		int connect_msec = failures == 0 && c->count > 1 ? FIRST_CONNECT_MSEC : CONNECT_MSEC;
-		int code = reused ? 0 : connect_current(c, connect_msec, attempt_usec, &last);
 
-		if (!code) {
-			code = exchange(c, request, attempt_usec, out, &last);
-			c->unanswered += code != 0;
-		}
+		c->attempt_usec = attempt_deadline(c, timeouts, deadline_usec);
+		int code = reused ? 0 : connect_current(c, connect_msec, dialog->secret, &last);
+
+		c->has_failed = code != 0;
+		if (!code)
+			code = run_dialog(c, dialog, &last);
 		if (!code)
 			return 0;
 		disconnect(c);
-		if (code == MU_EINVAL)
-			return mu_fail(err, code, "%s", last.text);
+		if (!c->has_failed || code == MU_EINVAL || code == MU_EDISABLED)
+			return mu_fail_cause(err, code, last.cause, "%s", last.text);
 		reached = reached || code != MU_ECONNECT;
 		/* The controller may have restarted or closed an idle connection: try a new one first. */
 		if (reused && code == MU_EIO)
 			continue;
 		timeouts += code == MU_ETIMEOUT;
-		if (code == MU_ETIMEOUT)
-			leave_server(c);
-		else
-			c->current = (c->current + 1) % c->count;
+		c->current = (c->current + 1) % c->count;
 		if (++failures % c->count == 0) {
 			clock_sleep_msec(
 			    (unsigned)clock_left_msec(deadline_within(pause_msec, deadline_usec)));
@@ -483,7 +529,7 @@ void req_client_rotate(struct req_client *c)
 {
 	c->rotated = true;
 	if (c->count > 0)
-		leave_server(c);
+		c->current = (c->current + 1) % c->count;
 }
 
 void req_client_set_patience(struct req_client *c, unsigned msec)

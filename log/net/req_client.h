@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-#include "proto/base/buf.h"
+#include "log/net/dialog.h"
 #include "proto/base/err.h"
 
 struct req_client;
@@ -18,15 +18,15 @@ struct req_client *req_client_new(const char *const *addresses, size_t count);
 /* Accepts NULL and returns NULL. */
 struct req_client *req_client_free(struct req_client *c);
 
-/* Sends REQUEST and appends the reply to OUT, which is untouched on failure. Blocks for TIMEOUT_MSEC at most,
+/* Runs DIALOG, whose secret must be the same in every call. Blocks for TIMEOUT_MSEC at most,
  * apart from name look-ups, up to 3 s for a server that fails while it is dialed, and up to 1 s for nng to
- * close a TCP connection. Starts at the address that answered last. The same bytes go to the next address at
+ * close a TCP connection. Starts at the address that answered last. The dialog runs on the next address at
  * once if the connection fails, after at most 6 s if the host has vanished, and after half of the remaining time
  * if the server hangs. A reply above WIRE_MAX_REPLY counts as a failed connection.
  * Returns 0, MU_ECONNECT (no server was reached), MU_ETIMEOUT, MU_ELIMIT (the request is too large) or
- * MU_EINVAL (a malformed address, or none). */
-int req_client_request(struct req_client *c, struct mu_view request, unsigned timeout_msec,
-		       struct mu_buf *out, struct mu_err *err);
+ * MU_EINVAL (a malformed address, or none), MU_EDISABLED (no TLS library), or the dialog's error. */
+int req_client_request(struct req_client *c, const struct dialog *dialog, unsigned timeout_msec,
+		       struct mu_err *err);
 
 /* How often C has sent a request and got no reply, so that it may have been executed. */
 unsigned req_client_unanswered(const struct req_client *c);
@@ -37,8 +37,7 @@ void req_client_rotate(struct req_client *c);
 size_t req_client_current(const struct req_client *c);
 void req_client_select(struct req_client *c, size_t index);
 
-/* A server that hangs is left after MSEC instead, the second one of a request after twice that, and so on. Each Unix
- * socket must then be followed by the TCP address of the same server, which is skipped with it. With less than
+/* A server that hangs is left after MSEC instead, the second one of a request after twice that, and so on. With less than
  * 7 s, a new connection gives up a vanished host after 2 s instead of 6, at the cost of a probe every second. */
 void req_client_set_patience(struct req_client *c, unsigned msec);
 

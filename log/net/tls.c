@@ -39,7 +39,7 @@ struct tls {
 	const struct tls_library *gnutls;
 	gnutls_session_t session;
 	struct settings own; /* of a client; a server's connections share theirs */
-	bool needs_peer_key, is_established;
+	bool needs_peer_key, is_established, has_failed;
 	struct tls_channel channel;
 	/* During a call: what GnuTLS has yet to read, and where it writes. */
 	struct mu_view input;
@@ -275,12 +275,15 @@ static int read_records(struct tls *t, struct mu_buf *text, struct mu_err *err)
 int tls_receive(struct tls *t, struct mu_view received, struct mu_buf *text, struct mu_buf *out,
 		struct mu_err *err)
 {
+	if (t->has_failed)
+		return mu_fail(err, MU_EPROTO, "the TLS connection has failed");
 	t->input = received;
 	t->output = out;
 	int code = t->is_established ? 0 : continue_handshake(t, err);
 
 	if (!code && t->is_established)
 		code = read_records(t, text, err);
+	t->has_failed = code != 0;
 	t->input = (struct mu_view){0};
 	t->output = NULL;
 	return code;

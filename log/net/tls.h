@@ -54,7 +54,7 @@ struct tls *tls_free(struct tls *t);
 
 /* Takes all of RECEIVED, which may be cut anywhere. Appends what the peer has said to TEXT, and bytes for the peer to OUT.
  * 0; MU_EPROTO if the handshake fails or a record was altered; MU_EIO if the peer has closed the connection. After an
- * error OUT may hold an alert, and only tls_free may be called. */
+ * error OUT may hold an alert, and nothing more is received. */
 int tls_receive(struct tls *t, struct mu_view received, struct mu_buf *text, struct mu_buf *out,
 		struct mu_err *err);
 

@@ -5,7 +5,9 @@
  * plain sockets. Server: some threads on one epoll; a request that waits (long poll) costs a connection and
  * no thread; everything is bounded. Client: one plain blocking socket. TCP:  both send  00 'S' 'P' 00 00
  * protocol 00 00 (REQ0 0x30, REP0 0x31); then u64 big-endian length, message. Unix: the same with one byte 01
- * before each length.   Message of REQ/REP: u32 request id with the top bit set, then payload. */
+ * before each length.   Message of REQ/REP: u32 request id with the top bit set, then payload.
+ *
+ * Over TCP all of that travels in TLS (log/net/tls.h), as in nng's tls+tcp transport. */
 #ifndef LOG_WIRE_H
 #define LOG_WIRE_H
 
@@ -13,14 +15,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "log/net/dialog.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
 enum {
-	WIRE_MAX_TCP = 8 << 20,
-	WIRE_MAX_UNIX = 8 << 20,
+	WIRE_MAX_REQUEST = 8 << 20,
 	WIRE_MAX_REPLY = 64 << 20,
-	WIRE_HELLO_SEC = 10, /* a connection without a hello for so long is cut */
+	WIRE_HELLO_SEC = 10, /* a connection without a handshake and a hello for so long is cut */
 	WIRE_IDLE_SEC =
 	    900, /* one without a request for so long is closed; clients come back by themselves */
 	WIRE_STALL_SEC =
@@ -35,6 +37,8 @@ struct wire_peer {
 	uint32_t uid, gid;
 	int32_t pid;
 	char address[64];
+	bool has_tls; /* a TCP client without it reaches the handler too, which can tell it why it is refused */
+	struct tls_channel channel;
 };
 struct wire_call; /* one request waiting for its reply; answered exactly once, from any thread */
 typedef void (*wire_handler)(void *arg, struct wire_call *call, const struct wire_peer *peer,
@@ -43,8 +47,10 @@ typedef void (*wire_handler)(void *arg, struct wire_call *call, const struct wir
  * process is replaced and every user may connect to it). HANDLER runs on wire threads, on several at a time,
  * must not block for long, and borrows PEER and REQUEST for the call only. MAX_WAITING bounds requests not
  * yet answered; beyond it new ones are answered BUSY_REPLY (copied) at once. Raises RLIMIT_NOFILE to its hard
- * limit and keeps connections below it, by closing those that do nothing. 0, MU_EINVAL, MU_EIO. */
-int wire_server_open(const char *const *addresses, size_t count, size_t max_waiting,
+ * limit and keeps connections below it, by closing those that do nothing. SECRET is the key for TLS; without
+ * it every handshake fails. Handshakes have threads of their own, on half of the CPUs at most, so that thousands of
+ * them delay no open connection. 0, MU_EINVAL, MU_EIO, MU_EDISABLED. */
+int wire_server_open(const char *const *addresses, size_t count, const uint8_t *secret, size_t max_waiting,
 		     struct mu_view busy_reply, wire_handler handler, void *arg, struct wire_server **ret,
 		     struct mu_err *err);
 /* Answers CALL, which is gone afterwards. Any thread, inside HANDLER too; never blocks; bytes are copied. A
@@ -62,8 +68,7 @@ size_t wire_server_waiting(const struct wire_server *s); /* requests not yet ans
 size_t wire_server_capacity(const struct wire_server *s);
 
 /* Gives each new TCP connection that begins like an HTTP request to HANDLER, with nothing read or written. NULL ends that.
- * HANDLER gets the ARG of wire_server_open, owns FD, and must not block. While it is set, a client that waits for the
- * server's hello before it sends its own gets it about a second late. */
+ * HANDLER gets the ARG of wire_server_open, owns FD, and must not block. */
 typedef void (*wire_http_handler)(void *arg, int fd);
 void wire_server_divert_http(struct wire_server *s, wire_http_handler handler);
 
@@ -85,15 +90,16 @@ struct wire_client;
  * "ipc:///path" first. Copied. */
 struct wire_client *wire_client_new(const char *const *addresses, size_t count);
 struct wire_client *wire_client_free(struct wire_client *c);
-/* Sends REQUEST and waits for the reply (appended to OUT). On a broken connection or timeout it turns to the
- * next address and sends the same bytes again (requests are idempotent by their id) until TIMEOUT_MSEC is
- * over; while nobody listens it pauses between rounds. A host that vanished is noticed by the kernel in some
- * 6 s; a process that hangs, when half of the time that was left is over (where there is another address): a
- * long poll wants TIMEOUT_MSEC of more than twice its own wait, or wire_client_patience. After fork the child
- * gets a connection of its own. Blocks; one thread at a time. 0, MU_ECONNECT (never reached anyone),
- * MU_ETIMEOUT, MU_ELIMIT (request or reply too large). OUT is untouched on failure. */
-int wire_request(struct wire_client *c, struct mu_view request, unsigned timeout_msec, struct mu_buf *out,
-		 struct mu_err *err);
+/* Runs DIALOG on a connection. On a broken connection or timeout it turns to the next address and runs it again
+ * (requests are idempotent by their id) until TIMEOUT_MSEC is over; while nobody listens it pauses between rounds. A
+ * host that vanished is noticed by the kernel in some 6 s; a process that hangs, when half of the time that was left
+ * is over (where there is another address): a long poll wants TIMEOUT_MSEC of more than twice its own wait, or
+ * wire_client_patience. After fork the child gets a connection of its own. All dialogs of a client must have the same
+ * secret. Blocks; one thread at a time. 0, MU_ECONNECT (never reached anyone), MU_ETIMEOUT, MU_ELIMIT (request or
+ * reply too large), MU_EDISABLED (no TLS library), or the dialog's error. */
+int wire_request(struct wire_client *c, const struct dialog *dialog, unsigned timeout_msec, struct mu_err *err);
+/* 0, or MU_ELIMIT if no server takes a request of this size. */
+int wire_check_size(struct mu_view request, struct mu_err *err);
 /* One address may take MSEC to answer before the next is tried; 0: half of what is left. */
 void wire_client_patience(struct wire_client *c, unsigned msec);
 /* While ON, wire_request tries each address once and does not wait for one to start listening. */

@@ -15,6 +15,8 @@
  *                                                              '-client left-> GONE (memory waits for
  * wire_reply)
  *
+ * A TCP connection first lies in another epoll, whose few threads do only handshakes.
+ *
  * Nothing is read while a request waits, so a client that sends many fills only its own socket. Events carry
  * a slot and a generation, never a pointer, so a late event for a closed connection finds nothing. The
  * sweeper only calls shutdown(2): the owner, or the event that follows, closes. The lock is never held over a
@@ -24,10 +26,12 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,6 +39,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -47,6 +52,7 @@
 
 enum {
 	THREADS = 16, /* run handlers: some may wait for munged or the name service while others serve */
+	HANDSHAKE_THREADS_MAX = 8,
 	ADDRESSES_MAX = 16,
 	HELLO_BYTES = 8,
 	ID_BYTES = 4,
@@ -74,6 +80,10 @@ struct wire_call {
 	uint32_t slot, generation;
 	enum state state;
 	struct wire_peer peer;
+	int epoll;	    /* in which it lies */
+	struct tls *tls;    /* NULL on a Unix socket, and for a plain client */
+	struct mu_buf text; /* decrypted, and unread from text_at on; freed when all is read */
+	size_t text_at;
 
 	enum list list;
 	int64_t deadline_usec;
@@ -107,8 +117,9 @@ struct wire_server {
 	bool local[ADDRESSES_MAX];
 	char *paths[ADDRESSES_MAX]; /* socket files to remove */
 	size_t listener_count;
-	int epoll, stop;
-	pthread_t threads[THREADS], acceptor;
+	struct tls_server *tls;
+	int epoll, handshake_epoll, stop;
+	pthread_t threads[THREADS + HANDSHAKE_THREADS_MAX], acceptor;
 	size_t thread_count;
 	bool accepting;
 
@@ -178,7 +189,7 @@ static bool arm(struct wire_call *c, uint32_t events, int op)
 {
 	struct epoll_event e = {.events = events | EPOLLONESHOT,
 				.data.u64 = (uint64_t)c->generation << 32 | c->slot};
-	return epoll_ctl(c->server->epoll, op, c->fd, &e) ==
+	return epoll_ctl(c->epoll, op, c->fd, &e) ==
 	       0; /* MOD of a descriptor that is in does not fail. */
 }
 
@@ -198,7 +209,9 @@ static void detach(struct wire_call *c)
 	s->out_bytes -= c->out.cap;
 	mu_buf_free(&c->in);
 	mu_buf_free(&c->out);
-	epoll_ctl(s->epoll, EPOLL_CTL_DEL, c->fd, NULL);
+	mu_buf_free(&c->text);
+	c->tls = tls_free(c->tls);
+	epoll_ctl(c->epoll, EPOLL_CTL_DEL, c->fd, NULL);
 	close(c->fd);
 	c->fd = -1;
 }
@@ -220,6 +233,12 @@ static void cut(struct wire_call *c)
 	shutdown(c->fd, SHUT_RDWR);
 }
 
+/* The socket no longer has text that is decrypted already. To have that read, wait for an event that comes at once. */
+static uint32_t read_events(const struct wire_call *c)
+{
+	return EPOLLIN | EPOLLRDHUP | (c->text.len ? EPOLLOUT : 0);
+}
+
 /* ---- replies ---- */
 
 static void rearm_read(struct wire_call *c, enum list list)
@@ -228,7 +247,7 @@ static void rearm_read(struct wire_call *c, enum list list)
 	pthread_mutex_lock(&s->lock);
 	c->state = ARMED_READ;
 	enlist(c, list);
-	arm(c, EPOLLIN | EPOLLRDHUP, EPOLL_CTL_MOD);
+	arm(c, read_events(c), EPOLL_CTL_MOD);
 	pthread_mutex_unlock(&s->lock);
 }
 
@@ -289,6 +308,7 @@ static bool keep_rest(struct wire_call *c, const uint8_t *head, size_t head_len,
 /* Sends a reply on a connection in state REPLYING. */
 static void send_reply(struct wire_call *c, struct mu_view reply)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf records = {0};
 	uint8_t head[HEAD_BYTES];
 	size_t n = 0, sent = 0;
 	if (c->peer.local)
@@ -298,6 +318,15 @@ static void send_reply(struct wire_call *c, struct mu_view reply)
 	memcpy(head + n, c->head + c->head_have - ID_BYTES, ID_BYTES);
 	n += ID_BYTES;
 	c->head_have = 0;
+	if (c->tls) {
+		if (tls_send(c->tls, (struct mu_view){head, n}, &records, NULL) ||
+		    tls_send(c->tls, reply, &records, NULL)) {
+			destroy(c);
+			return;
+		}
+		n = 0;
+		reply = (struct mu_view){records.data, records.len};
+	}
 	struct iovec iov[2] = {{head, n}, {(void *)reply.data, reply.len}};
 	struct msghdr msg = {.msg_iov = iov, .msg_iovlen = 2};
 	ssize_t r;
@@ -396,17 +425,65 @@ static void dispatch(struct wire_call *c, struct scratch *scratch)
 	s->handler(s->arg, c, &peer, (struct mu_view){scratch->body.data, scratch->body.len});
 }
 
+/* How many bytes, up to SIZE, the socket has given. 0: none yet, -1: the connection is over. */
+static ssize_t read_socket(const struct wire_call *c, void *data, size_t size, int flags)
+{
+	ssize_t n;
+	do
+		n = recv(c->fd, data, size, flags | MSG_DONTWAIT);
+	while (n < 0 && errno == EINTR);
+	if (n < 0 && errno == EAGAIN)
+		return 0;
+	return n > 0 ? n : -1;
+}
+
+/* For the few bytes of a handshake or a hello, which fit unless the client reads nothing. */
+static bool send_at_once(const struct wire_call *c, struct mu_view bytes)
+{
+	return !bytes.len || send(c->fd, bytes.data, bytes.len, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)bytes.len;
+}
+
+/* Passes one read to TLS, so that a client which sends no text keeps no thread. False: the connection is over. */
+static bool read_records(struct wire_call *c)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	uint8_t bytes[2 * TLS_RECORD_BYTES];
+	struct mu_err err = {0};
+	ssize_t n = read_socket(c, bytes, sizeof bytes, 0);
+
+	if (n <= 0)
+		return n == 0;
+	int code = tls_receive(c->tls, (struct mu_view){bytes, (size_t)n}, &c->text, &out, &err);
+
+	if (code == MU_EPROTO)
+		diag(DIAG_DEBUG, "Connection from %s: %s", c->peer.address, err.text);
+	return send_at_once(c, (struct mu_view){out.data, out.len}) && !code;
+}
+
+/* As read_socket, through TLS. */
+static ssize_t read_text(struct wire_call *c, uint8_t *data, size_t size)
+{
+	if (!c->text.len && !read_records(c))
+		return -1;
+	size_t n = MIN(size, c->text.len - c->text_at);
+
+	if (n > 0)
+		memcpy(data, c->text.data + c->text_at, n);
+	c->text_at += n;
+	if (c->text_at == c->text.len) {
+		mu_buf_free(&c->text);
+		c->text_at = 0;
+	}
+	return (ssize_t)n;
+}
+
 /* 1: all LEN bytes of P are there (HAVE counts them), 0: not yet, -1: the connection is over. */
-static int fill(int fd, uint8_t *p, size_t *have, size_t len)
+static int fill(struct wire_call *c, uint8_t *p, size_t *have, size_t len)
 {
 	while (*have < len) {
-		ssize_t n = recv(fd, p + *have, len - *have, MSG_DONTWAIT);
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0 && errno == EAGAIN)
-			return 0;
+		ssize_t n = c->tls ? read_text(c, p + *have, len - *have) : read_socket(c, p + *have, len - *have, 0);
 		if (n <= 0)
-			return -1;
+			return (int)n;
 		*have += (size_t)n;
 	}
 	return 1;
@@ -418,7 +495,7 @@ static int read_head(struct wire_call *c)
 	static const uint8_t hello[HELLO_BYTES] = {0, 'S', 'P', 0, 0, 0x30, 0, 0};
 	size_t head_len = HEAD_BYTES - (c->peer.local ? 0 : 1);
 	if (!c->greeted) {
-		int r = fill(c->fd, c->head, &c->head_have, HELLO_BYTES);
+		int r = fill(c, c->head, &c->head_have, HELLO_BYTES);
 		if (r <= 0)
 			return r;
 		if (memcmp(c->head, hello, sizeof hello) != 0)
@@ -426,7 +503,7 @@ static int read_head(struct wire_call *c)
 		c->greeted = true;
 		c->head_have = 0;
 	}
-	int r = fill(c->fd, c->head, &c->head_have, head_len);
+	int r = fill(c, c->head, &c->head_have, head_len);
 	if (r <= 0)
 		return r;
 	const uint8_t *p = c->head;
@@ -435,8 +512,7 @@ static int read_head(struct wire_call *c)
 	c->body_len = 0;
 	for (int i = 0; i < 8; i++)
 		c->body_len = c->body_len << 8 | *p++;
-	if (c->body_len < ID_BYTES || c->body_len > (c->peer.local ? WIRE_MAX_UNIX : WIRE_MAX_TCP) ||
-	    !(*p & 0x80))
+	if (c->body_len < ID_BYTES || c->body_len > WIRE_MAX_REQUEST || !(*p & 0x80))
 		return -1; /* An id without its top bit has passed through a device; we have none. */
 	c->body_len -= ID_BYTES;
 	c->headed = true;
@@ -486,7 +562,7 @@ static int read_body(struct wire_call *c, struct scratch *scratch)
 			return -1;
 		size_t room = c->in.cap - 1 - c->in.len, left = (size_t)c->body_len - c->in.len;
 		size_t want = c->in.len + (room < left ? room : left);
-		int r = fill(c->fd, c->in.data, &c->in.len, want);
+		int r = fill(c, c->in.data, &c->in.len, want);
 		if (r <= 0)
 			return r;
 	}
@@ -520,6 +596,65 @@ static void read_on(struct wire_call *c, struct scratch *scratch)
 	pthread_mutex_unlock(&s->lock);
 }
 
+/* ---- handshakes ---- */
+
+static bool send_hello(struct wire_call *c)
+{
+	static const uint8_t bytes[HELLO_BYTES] = {0, 'S', 'P', 0, 0, 0x31, 0, 0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf record = {0};
+	struct mu_view hello = {bytes, sizeof bytes};
+
+	if (!c->tls)
+		return send_at_once(c, hello);
+	return !tls_send(c->tls, hello, &record, NULL) && send_at_once(c, (struct mu_view){record.data, record.len});
+}
+
+/* 1: the handshake has finished, or the client is a plain one. 0: not yet. -1: the connection is over. */
+static int shake_hands(struct wire_call *c)
+{
+	if (!c->tls) {
+		uint8_t first = 0;
+		ssize_t n = read_socket(c, &first, 1, MSG_PEEK);
+
+		if (n <= 0 || first != TLS_FIRST_BYTE)
+			return (int)n;
+		if (!c->server->tls)
+			return -1;
+		c->tls = tls_accept(c->server->tls);
+	}
+	if (!read_records(c))
+		return -1;
+	if (!tls_channel(c->tls))
+		return 0;
+	c->peer.has_tls = true;
+	c->peer.channel = *tls_channel(c->tls);
+	return 1;
+}
+
+/* The owner in state READING goes on with the handshake, and after it passes the connection to the other threads. */
+static void open_on(struct wire_call *c)
+{
+	struct wire_server *s = c->server;
+	int r = shake_hands(c);
+
+	if (r < 0 || (r == 1 && !send_hello(c))) {
+		destroy(c);
+		return;
+	}
+	if (r == 1)
+		epoll_ctl(c->epoll, EPOLL_CTL_DEL, c->fd, NULL);
+	pthread_mutex_lock(&s->lock);
+	c->state = ARMED_READ;
+	if (r == 1)
+		c->epoll = s->epoll;
+	bool is_armed = arm(c, read_events(c), r == 1 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD);
+	pthread_mutex_unlock(&s->lock);
+	if (!is_armed)
+		destroy(c);
+}
+
+/* ---- threads ---- */
+
 static void on_event(struct wire_server *s, uint64_t key, uint32_t events, struct scratch *scratch)
 {
 	pthread_mutex_lock(&s->lock);
@@ -534,7 +669,9 @@ static void on_event(struct wire_server *s, uint64_t key, uint32_t events, struc
 		c->state = GONE;
 	}
 	pthread_mutex_unlock(&s->lock);
-	if (was == ARMED_READ)
+	if (was == ARMED_READ && c->epoll == s->handshake_epoll)
+		open_on(c);
+	else if (was == ARMED_READ)
 		read_on(c, scratch);
 	else if (was == ARMED_WRITE)
 		write_on(c);
@@ -542,13 +679,12 @@ static void on_event(struct wire_server *s, uint64_t key, uint32_t events, struc
 
 static const uint64_t key_stop = UINT64_MAX;
 
-static void *serve(void *arg)
+static void serve_epoll(struct wire_server *s, int epoll)
 {
-	struct wire_server *s = arg;
 	struct scratch scratch = {0};
 	for (;;) {
 		struct epoll_event e;
-		int n = epoll_wait(s->epoll, &e, EVENTS, -1);
+		int n = epoll_wait(epoll, &e, EVENTS, -1);
 		if (n < 0)
 			continue; /* EINTR: nothing else can happen to a good descriptor. */
 		if (e.data.u64 == key_stop)
@@ -558,6 +694,21 @@ static void *serve(void *arg)
 			mu_buf_free(&scratch.body);
 	}
 	mu_buf_free(&scratch.body);
+}
+
+static void *serve(void *arg)
+{
+	struct wire_server *s = arg;
+
+	serve_epoll(s, s->epoll);
+	return NULL;
+}
+
+static void *serve_handshakes(void *arg)
+{
+	struct wire_server *s = arg;
+
+	serve_epoll(s, s->handshake_epoll);
 	return NULL;
 }
 
@@ -631,13 +782,13 @@ static void evict(struct wire_server *s, size_t count)
 
 static void admit(struct wire_server *s, int fd, bool local, const struct sockaddr_storage *sa)
 {
-	static const uint8_t hello[HELLO_BYTES] = {0, 'S', 'P', 0, 0, 0x31, 0, 0};
 	struct wire_call *c = mu_calloc(1, sizeof *c);
 	c->server = s;
 	c->fd = fd;
 	c->list = LIST_NONE;
 	c->peer.local = local;
-	if (!know_peer(c, sa) || send(fd, hello, sizeof hello, MSG_NOSIGNAL | MSG_DONTWAIT) != sizeof hello) {
+	c->epoll = local ? s->epoll : s->handshake_epoll;
+	if (!know_peer(c, sa) || (local && !send_hello(c))) {
 		close(fd);
 		free(c);
 		return;
@@ -674,7 +825,7 @@ void wire_server_divert_http(struct wire_server *s, wire_http_handler handler)
 			(void)setsockopt(s->listeners[i], IPPROTO_TCP, TCP_DEFER_ACCEPT, &wait_sec, sizeof wait_sec);
 }
 
-/* A method begins with a capital letter, and a hello with a zero. */
+/* A method begins with a capital letter, and no handshake or hello does. */
 static bool divert_http(struct wire_server *s, int fd)
 {
 	wire_http_handler handler = s->http_handler;
@@ -809,35 +960,48 @@ static int listen_all(struct wire_server *s, const char *const *addresses, size_
 	return 0;
 }
 
+static size_t count_handshake_threads(void)
+{
+	cpu_set_t cpus;
+	int count = sched_getaffinity(0, sizeof cpus, &cpus) ? INT_MAX : CPU_COUNT(&cpus);
+
+	return (size_t)MAX(1, MIN(count / 2, HANDSHAKE_THREADS_MAX));
+}
+
 static int start_threads(struct wire_server *s, struct mu_err *err)
 {
 	sigset_t all, before;
 	struct epoll_event e = {.events = EPOLLIN, .data.u64 = key_stop};
 	s->epoll = epoll_create1(EPOLL_CLOEXEC);
 	s->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (s->epoll < 0 || s->stop < 0 || epoll_ctl(s->epoll, EPOLL_CTL_ADD, s->stop, &e) < 0)
+	s->handshake_epoll = epoll_create1(EPOLL_CLOEXEC);
+	if (s->epoll < 0 || s->handshake_epoll < 0 || s->stop < 0 ||
+	    epoll_ctl(s->epoll, EPOLL_CTL_ADD, s->stop, &e) < 0 ||
+	    epoll_ctl(s->handshake_epoll, EPOLL_CTL_ADD, s->stop, &e) < 0)
 		return mu_fail(err, MU_EIO, "cannot create an event queue: %s", strerror(errno));
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before); /* Signals are the program's own thread's. */
 	int r = pthread_create(&s->acceptor, NULL, accept_on, s);
 	s->accepting = r == 0;
-	while (r == 0 && s->thread_count < THREADS) {
-		r = pthread_create(&s->threads[s->thread_count], NULL, serve, s);
+	for (size_t wanted = THREADS + count_handshake_threads(); r == 0 && s->thread_count < wanted;) {
+		bool shakes_hands = s->thread_count >= THREADS;
+
+		r = pthread_create(&s->threads[s->thread_count], NULL, shakes_hands ? serve_handshakes : serve, s);
 		if (r == 0)
-			pthread_setname_np(s->threads[s->thread_count++], "wire");
+			pthread_setname_np(s->threads[s->thread_count++], shakes_hands ? "handshake" : "wire");
 	}
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return r ? mu_fail(err, MU_EIO, "cannot start threads: %s", strerror(r)) : 0;
 }
 
-int wire_server_open(const char *const *addresses, size_t count, size_t max_waiting,
+int wire_server_open(const char *const *addresses, size_t count, const uint8_t *secret, size_t max_waiting,
 		     struct mu_view busy_reply, wire_handler handler, void *arg, struct wire_server **ret,
 		     struct mu_err *err)
 {
 	struct wire_server *s = mu_calloc(1, sizeof *s);
 	struct mu_err own = {0};
 	*s = (struct wire_server){
-	    .handler = handler, .arg = arg, .max_waiting = max_waiting, .epoll = -1, .stop = -1};
+	    .handler = handler, .arg = arg, .max_waiting = max_waiting, .epoll = -1, .handshake_epoll = -1, .stop = -1};
 	pthread_mutex_init(&s->lock, NULL);
 	pthread_cond_init(&s->replied, NULL);
 	s->free_slot = UINT32_MAX;
@@ -845,7 +1009,9 @@ int wire_server_open(const char *const *addresses, size_t count, size_t max_wait
 	raise_descriptors();
 	s->max_connections = usable_descriptors();
 	mu_buf_add(&s->busy, busy_reply.data, busy_reply.len);
-	int code = listen_all(s, addresses, count, &own);
+	int code = secret ? tls_server_new(secret, false, &s->tls, &own) : 0;
+	if (!code)
+		code = listen_all(s, addresses, count, &own);
 	if (!code)
 		code = start_threads(s, &own);
 	if (code) {
@@ -903,8 +1069,11 @@ struct wire_server *wire_server_close(struct wire_server *s)
 	}
 	if (s->epoll >= 0)
 		close(s->epoll);
+	if (s->handshake_epoll >= 0)
+		close(s->handshake_epoll);
 	if (s->stop >= 0)
 		close(s->stop);
+	s->tls = tls_server_free(s->tls);
 	bool last = s->waiting == 0;
 	s->closed = true;
 	pthread_mutex_unlock(&s->lock);

@@ -105,7 +105,7 @@ void channel_free(struct channel *channel)
 
 static int send_identity(struct channel *channel, struct mu_buf *out, struct mu_err *err)
 {
-	return channel_send(channel, (struct mu_view){channel->self, sizeof channel->self}, out, err);
+	return channel_encrypt(channel, (struct mu_view){channel->self, sizeof channel->self}, out, err);
 }
 
 static int receive_tls(struct channel *channel, struct mu_view received, struct mu_buf *text,
@@ -174,7 +174,7 @@ int channel_admit(struct channel *channel, struct mu_buf *out, struct mu_err *er
 	return 0;
 }
 
-int channel_send(struct channel *channel, struct mu_view text, struct mu_buf *out, struct mu_err *err)
+int channel_encrypt(struct channel *channel, struct mu_view text, struct mu_buf *out, struct mu_err *err)
 {
 	if (channel->tls)
 		return tls_send(channel->tls, text, out, err);

@@ -37,9 +37,9 @@ int channel_receive(struct channel *channel, struct mu_view received, struct mu_
 		    struct mu_err *err);
 /* NULL until the peer has proven the key and named itself. */
 const struct peer_identity *channel_peer(const struct channel *channel);
-/* Accepts that peer. It precedes channel_send. */
+/* Accepts that peer. It precedes channel_encrypt. */
 int channel_admit(struct channel *channel, struct mu_buf *out, struct mu_err *err);
-int channel_send(struct channel *channel, struct mu_view text, struct mu_buf *out, struct mu_err *err);
+int channel_encrypt(struct channel *channel, struct mu_view text, struct mu_buf *out, struct mu_err *err);
 
 bool channel_is_previous(const struct channel *channel);
 

@@ -322,7 +322,7 @@ static void write_text(struct conn *c, struct mu_view text, struct outgoing *end
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
 	struct mu_err err;
-	if (channel_send(c->channel, text, &out, &err)) {
+	if (channel_encrypt(c->channel, text, &out, &err)) {
 		refuse(c, err.text);
 		free_outgoing(ended, false);
 		return;

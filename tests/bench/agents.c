@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "exec/fakenode/chorus.h"
+#include "log/client/client.h"
 #include "log/os/clock.h"
 #include "log/net/wire.h"
 #include "proto/config/conf.h"
@@ -57,10 +58,10 @@ struct agent {
 	struct mu_arena report_arena;
 	struct gpu_node gpus;
 	int64_t freed_usec[GPU_NODE_GPUS]; /* by index, while the GPU waits for the next job */
-	struct auth_node_link report_auth;
 };
 
-/* A node's own connection is taken by its long poll, so what it reports unasked goes through one of these. */
+/* A node's own connection is taken by its long poll, so what it reports unasked goes through one of these.
+ * That costs a handshake for each report, which a real agent saves. */
 struct reporter {
 	struct chorus_voice voice;
 	struct agent *agent; /* NULL: it is free */
@@ -179,9 +180,10 @@ static void load(const char *path, size_t limit)
 		if (a->conf->n_gres)
 			b.reporters = REPORTERS;
 	}
-	for (size_t i = 0; i < b.reporters; i++)
-		b.reporter[i].voice =
-		    (struct chorus_voice){.name = "reporter", .fd = -1, .at = (unsigned)(i % b.chorus.controllers)};
+	for (size_t i = 0; i < b.reporters; i++) {
+		b.reporter[i].voice = (struct chorus_voice){.name = "reporter", .at = (unsigned)(i % b.chorus.controllers)};
+		chorus_key(&b.reporter[i].voice, NULL, 0);
+	}
 }
 
 /* ---- enrolment ---- */
@@ -192,10 +194,9 @@ static void enroll_one(struct wire_client *client, const struct agent *a)
 	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__NodeEnrolled enrolled = MU__NODE_ENROLLED__INIT;
-	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0}, envelope = {0}, answer = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct mu_err err = {0};
-	struct mu_view view;
 	uint8_t nonce[16];
 	Mu__Reply *reply;
 
@@ -209,13 +210,9 @@ static void enroll_one(struct wire_client *client, const struct agent *a)
 	r.ask_case = MU__REQUEST__ASK_EVENT;
 	r.event = &ask;
 	mu_pb_pack(&r.base, &body);
-	if (auth_seal_user(NULL, (struct mu_view){body.data, body.len}, false, &envelope, NULL, &err) ||
-	    wire_request(client, (struct mu_view){envelope.data, envelope.len}, CHORUS_ANSWER_MSEC, &answer,
-			 &err) ||
-	    auth_open_reply(NULL, &(struct auth_sent){0}, (struct mu_view){answer.data, answer.len}, &arena,
-			    &view, &err))
+	if (client_exchange(&(struct client_route){.wire = client, .timeout_msec = CHORUS_ANSWER_MSEC},
+			    (struct mu_view){body.data, body.len}, &arena, &reply, &err))
 		die("enrolling", err.text);
-	reply = (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor, view.data, view.len, &arena);
 	if (!reply || (reply->code && reply->code != MU_EEXIST))
 		die("enrolling", reply && reply->text ? reply->text : "refused");
 }
@@ -402,7 +399,6 @@ static void begin_report(struct reporter *r, struct agent *a)
 {
 	r->agent = a;
 	r->voice.name = a->voice.name;
-	r->voice.auth = a->report_auth;
 	memcpy(r->voice.secret, a->voice.secret, sizeof r->voice.secret);
 	memcpy(r->voice.public_key, a->voice.public_key, sizeof r->voice.public_key);
 	mu__request__init(&r->request);
@@ -473,7 +469,6 @@ static void ask_reporter(struct reporter *r)
 static void finish_report(struct reporter *r)
 {
 	b.ended += r->report.n_ended;
-	r->agent->report_auth = r->voice.auth;
 	r->agent = NULL;
 	mu_arena_reset(&r->arena);
 }

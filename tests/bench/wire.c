@@ -11,6 +11,7 @@
 
 #include "log/os/clock.h"
 #include "log/net/wire.h"
+#include "tests/log/net/plain_dialog.h"
 
 enum { CLIENTS_MAX = 64 };
 
@@ -37,7 +38,7 @@ static void *ask(void *arg)
 	struct mu_buf out = {0};
 	while (clock_mono_usec() < c->until_usec) {
 		mu_buf_reset(&out);
-		if (wire_request(w, (struct mu_view){data, c->bytes}, 5000, &out, NULL) != 0 ||
+		if (plain_request(w, (struct mu_view){data, c->bytes}, 5000, &out, NULL) != 0 ||
 		    out.len != c->bytes)
 			abort();
 		c->count++;
@@ -86,7 +87,7 @@ int main(int argc, char **argv)
 	const char *urls[] = {path, tcp};
 	struct wire_server *s = NULL;
 	struct mu_err err = {0};
-	if (wire_server_open(urls, 2, 4096, (struct mu_view){0}, on_request, NULL, &s, &err) != 0) {
+	if (wire_server_open(urls, 2, server_secret(), 4096, (struct mu_view){0}, on_request, NULL, &s, &err) != 0) {
 		fprintf(stderr, "%s\n", err.text);
 		return 1;
 	}

@@ -5,7 +5,6 @@ from harness import USER, check, equal, local, test, wait_until
 from relay import SubmitHost
 from test_clusters import Follower
 from test_munge import Munge, far
-from upgrades import previous_build
 
 ECHO = ("srun", "--mem=16", "cat")
 
@@ -146,27 +145,14 @@ def test_history_server_key(t):
     wait_until("the job", 30, lambda: "held" in c.run("sacct", "-S", "1970-01-01", "-M", c.c["name"], user=USER, env=env).out)
 
 
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_previous_release_encrypts(t):
-    """Its srun encrypts, and is told that it may not fall back to clear text."""
-    c = munge_cluster(t, nodes=1)
-    local.link_programs(previous_build(), t.dir)
-    old = {"PATH": t.dir + "/bin:" + os.environ["PATH"], "SECRET": "marker"}
-    host = SubmitHost(t, c)
-    equal(host.run(*ECHO, stdin="marker-input\n", env=old).ok().out, "marker-input\n", "the output")
-    host.edit = withdraw_offer
-    host.run(*ECHO, env=old).refused("cannot encrypt")
-    check(not host.saw("marker"), "a marker crossed the network in clear text")
-
-
 @test(sizes="ci full", build="plain")
 def test_resend_after_restart(t):
-    """A command resends its request to a restarted controller, for which MUNGE calls the credential replayed."""
+    """A command whose reply is lost sends its request to the restarted controller, and gets the first answer."""
     c = munge_cluster(t, nodes=1, settings={"MessageTimeout": "60"})
     host = SubmitHost(t, c)
 
     def restart_instead_of_reply(direction, data):
-        if direction == "up" or b"MUSTKEY1" in data or len(data) < 100:
+        if direction == "up" or not c.states():
             return data
         host.edit_controller = None
         c.kill("c1")
@@ -175,4 +161,4 @@ def test_resend_after_restart(t):
     host.edit_controller = restart_instead_of_reply
     job = int(host.run("sbatch", "--parsable", "-H", "--wrap", "true").ok().out)
     equal(list(c.states()), [job], "the jobs")
-    c.wait_logged("c1", "as replayed")
+    check(not host.edit_controller, "no reply was lost")

@@ -1,10 +1,7 @@
 """Controllers on separate hosts: addresses, joining with a token, tie-breakers, and the loss of the quorum."""
 import base64
 import contextlib
-import ctypes
-import ctypes.util
 import hashlib
-import hmac
 import os
 import pathlib
 import pwd
@@ -20,6 +17,7 @@ from harness import USER, Cluster, Skip, check, equal, local, spread, test, wait
 from load import Load, recovery
 from test_kills import need_netns, only
 from test_munge import Munge
+from tls_peer import TlsPeer
 
 HOSTS = ("c1", "c2", "c3", "n1")
 NO_QUORUM = "no quorum: 1 of 3"
@@ -123,25 +121,10 @@ class Site(Cluster):
 
 
 def ask_with_munge(c, body):
-    """The Reply of c1 to the Request BODY with root's MUNGE credential (log/auth/envelope.proto)."""
-    def blake(data):
-        return hashlib.blake2b(data, digest_size=32).digest()
-    sodium, key = ctypes.CDLL(ctypes.util.find_library("sodium")), os.urandom(32)
-    sodium.sodium_init()
-    public, secret, cluster = (ctypes.create_string_buffer(32) for _ in range(3))
-    sodium.crypto_box_keypair(public, secret)
-    sodium.crypto_sign_ed25519_pk_to_curve25519(cluster, bytes.fromhex(c.path("c1", "etc/keys/cluster.pub").read_text()))
-    plain = blake(b"muster-seal-1" + bytes(12) + public.raw) + wire.field(1040, key) + body
-    sealed = ctypes.create_string_buffer(len(plain) + 48)
-    sodium.crypto_box_seal(sealed, plain, ctypes.c_ulonglong(len(plain)), cluster)
-    mark = blake(b"muster-request-1\1" + bytes(12) + public.raw + blake(sealed.raw))
-    credential = subprocess.run(["munge", "-S", c.munge.socket], input=mark, stdout=subprocess.PIPE, check=True).stdout.strip()
-    envelope = {1: 1, 3: credential, 8: sealed.raw, 9: public.raw, 11: hmac.digest(key, credential, "sha512")[:32]}
-    with wire.Peer(c.socket("c1")) as peer:
-        reply = wire.one(wire.fields(peer.greet().ask(b"".join(wire.field(*item) for item in envelope.items()))), 8, b"")
-    opened = ctypes.create_string_buffer(len(reply) - 48)
-    equal(sodium.crypto_box_seal_open(opened, reply, ctypes.c_ulonglong(len(reply)), public, secret), 0, "the reply's decryption")
-    return wire.fields(opened.raw[32:])
+    """The Reply of c1 to the Request BODY with root's MUNGE credential."""
+    c1 = local.describe(c.c, "c1")
+    with TlsPeer((c1["addr"], c1["port"])) as peer:
+        return peer.greet().request(body, peer.munge_credential(c.munge.socket))
 
 
 def altered(token, offset):

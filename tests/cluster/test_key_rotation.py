@@ -78,7 +78,7 @@ def test_rotation_reaches_other_hosts(t):
         head.run(command).ok()
         head.stop("slurmctld")
         head.run("slurmctld").ok()
-        login.run("squeue").refused("not signed by this cluster's key")
+        login.run("squeue").refused("does not have this cluster's key")
 
 
 @test(sizes="ci full", build="plain", prolog=False)

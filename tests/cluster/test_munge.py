@@ -96,15 +96,14 @@ def test_munge_ttl(t):
     """ttl= of AuthInfo is the lifetime of a command's credential; a bad value is reported."""
     munge = Munge(t, os.path.join(t.dir, "munge"))
     c = t.cluster(controllers=1, nodes=1, settings={"AuthInfo": "socket=" + munge.socket})
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        env = far(c, "short", AuthInfo="socket=%s,ttl=17" % munge.socket, SlurmctldHost="c1(127.0.0.1:%d)" % server.getsockname()[1])
+    path = os.path.join(t.dir, "relay")
+    with socket.create_server(path, family=socket.AF_UNIX) as server, socket.socket(socket.AF_UNIX) as munged:
+        env = far(c, "short", AuthInfo="socket=%s,ttl=17" % path)
         command = subprocess.Popen(["squeue"], env={**local.environment(c.c), **env})
-        with server.accept()[0] as connection:
-            request = b""
-            while not (credential := re.search(rb"MUNGE:[^:]+:", request)):
-                data = connection.recv(4096)
-                check(data, "the request has no credential")
-                request += data
+        munged.connect(munge.socket)
+        with server.accept()[0] as connection, munged.makefile("rb") as reply:
+            munged.sendall(connection.recv(4096))
+            credential = re.search(rb"MUNGE:[^:]+:", reply.read())
             command.kill()
             command.wait()
     equal(c.run("unmunge", "-S", munge.socket, "-k", "TTL", "-o", "/dev/null", stdin=credential[0].decode()).ok().out.split(),

@@ -91,6 +91,6 @@ def test_protections_in_helm_hook(t):
     hook("", labels).ok()
     check("upgrade goes on" in hook("MaxArraySize=7\n" + labels, labels).ok().out, "the hook does not mention the kept setting")
     hook(labels, "").refused("does not have yet", "MCSPlugin=mcs/group")
-    added = hook(labels + "TLSType=tls/s2n\n", labels).refused("does not have yet").err.partition("does not have yet")[2]
-    check("TLSType" in added and "MCSPlugin" not in added, "the settings to correct: %s", added)
+    added = hook(labels + "AccountingStoreFlags=no_stdio\n", labels).refused("does not have yet").err.partition("does not have yet")[2]
+    check("no_stdio" in added and "MCSPlugin" not in added, "the settings to correct: %s", added)
     hook(labels + "NoSuchKey=1\n", labels + "NoSuchKey=1\n").refused("NoSuchKey")

@@ -1,14 +1,12 @@
 """What a user with a client of his own, an operator, and whoever holds a node's key must not get."""
-import ctypes
-import ctypes.util
 import hashlib
 import os
 import pwd
-import struct
 import time
 
 import wire
-from harness import equal, test, wait_until
+from harness import equal, local, test, wait_until
+from tls_peer import NODE, TlsPeer
 from wire import field, fields, one
 
 SUBMIT, KILL, QUERY, WAIT, REPORT = 10, 11, 20, 23, 42
@@ -38,12 +36,8 @@ def as_user(c, body):
 
 
 def as_node(c, body):
-    with open(os.path.join(c.dir, "keys", "node.n1.secret")) as f:
-        secret = bytes.fromhex(f.read())
-    now, signature = time.time_ns() // 1000, ctypes.create_string_buffer(64)
-    mark = blake(b"muster-request-1\0" + struct.pack("<I2sq", 2, b"n1", now) + bytes(32) + blake(body))
-    ctypes.CDLL(ctypes.util.find_library("sodium")).crypto_sign_detached(signature, None, mark, ctypes.c_ulonglong(32), secret)
-    return code_of(wire.Peer(c.socket("c1")), wire.envelope(body) + field(4, "n1") + field(5, now) + field(6, signature.raw))
+    peer = TlsPeer(("127.0.0.1", local.describe(c.c, "c1")["port"]), os.path.join(c.dir, "keys", "node.n1.secret"))
+    return code_of(peer, wire.envelope(body) + field(NODE, "n1"))
 
 
 def submission(script, spec=b"", more=b""):

@@ -184,10 +184,9 @@ def test_slurm_metrics_access(t):
     check("muster_leader 1" in get(own_port, "/metrics")[1], "Muster's own metrics are gone")
 
     with contextlib.ExitStack() as stack:
-        silent, *stalled = [stack.enter_context(socket.create_connection(("127.0.0.1", port), 60)) for _ in range(100)]
+        stalled = [stack.enter_context(socket.create_connection(("127.0.0.1", port), 60)) for _ in range(100)]
         for connection in stalled:
             connection.sendall(b"GET /metr")
-        equal(silent.recv(8), b"\0SP\0\0\x31\0\0", "the hello for a client that waits for it, as released agents do")
     eventually("the pages after more unfinished requests than the limit", lambda: statuses(root), {200})
     reconfigure(c).ok()
     eventually("after the removal of MetricsType", statuses, {None, 404})

@@ -27,7 +27,7 @@ int __wrap_client_exchange_bytes(const struct client_route *route, struct mu_vie
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__Rows no_rows = MU__ROWS__INIT;
 
-	assert(request && route->bearer);
+	assert(request && route->sender.bearer);
 	bool query = request->ask_case == MU__REQUEST__ASK_QUERY;
 
 	mu_reply_set_error(&reply, query && request->query->n_job ? MU_EJOBID : 0, MU_CAUSE_NONE, "");

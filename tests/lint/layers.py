@@ -18,7 +18,7 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 # <names> are the prefixes of the library headers that it may include.
 NODE = "proto/* log/os log/program log/net log/auth log/client "
 SERVER = "proto/* sched query/* log/os log/net log/auth log/client log/entry log/raft log/shared "
-CONTROLLER = SERVER + "log/filter log/program log/ctld/* <uv.h>"
+CONTROLLER = SERVER + "log/filter log/program log/previous/* log/ctld/* <uv.h>"
 TOOL = SERVER + "sched/sim log/tools/*"
 COMMAND = "proto/* log/os log/net log/auth log/client log/entry "
 LAYERS = {
@@ -55,18 +55,19 @@ LAYERS = {
     "log/program": "proto/base log/os",
     "log/net": "proto/base log/os <sodium> <nng/> <microhttpd.h> <gnutls/>",
     "log/auth": "proto/base log/* <sodium> <munge.h> <jansson.h>",
+    "log/previous": "proto/base log/* <sodium>",
     "log/client": "proto/* log/* <gelf.h>",
     "log/broadcast": "proto/* log/os log/net <lz4.h>",
     "log/spank/slurm": "",
     "log/spank": "proto/* log/os log/client",
     "log/entry": "proto/base",
-    "log/previous": "proto/base log/net",
     "log/raft": "proto/base log/os log/entry log/net log/previous <raft> <uv.h> <sodium>",
     "log/filter": "proto/* log/os <lua> <lauxlib.h>",
     "log/shared": SERVER,
     "log/ctld/runtime": CONTROLLER,
     "log/ctld/metrics": CONTROLLER,
     "log/ctld/commit": CONTROLLER,
+    "log/previous/ctld": CONTROLLER,
     "log/ctld/watch": CONTROLLER,
     "log/ctld/view": CONTROLLER,
     "log/ctld/storage": CONTROLLER,

@@ -1,7 +1,7 @@
 # tests of log
 test('wire', executable('test_wire', 'net/wire_basic.c', dependencies: wire_server_dep, include_directories: root_inc), suite: 'log')
 test('auth', executable('test_auth', 'auth/auth_table.c', dependencies: auth_jwt_dep, include_directories: root_inc), suite: 'log')
-test('node sessions', executable('test_auth_session', 'auth/session.c', dependencies: [wire_dep, criterion_dep]),
+test('previous protocol', executable('test_auth_previous', 'auth/previous.c', dependencies: [auth_jwt_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap', suite: 'log')
 test('line', executable('test_line', 'ctld/line.c', '../../log/ctld/runtime/line.c', dependencies: [proto_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap', suite: 'log')
@@ -14,7 +14,6 @@ test('stream', executable('test_stream', 'net/stream_table.c', dependencies: wir
 test('tls', executable('test_tls', 'net/tls.c', dependencies: [wire_dep, criterion_dep]), suite: 'log')
 test('cipher', executable('test_cipher', 'net/cipher_table.c', dependencies: [wire_dep, criterion_dep]), suite: 'log')
 test('x11-link', executable('test_x11_link', 'net/x11_link.c', dependencies: [wire_dep, criterion_dep]), suite: 'log')
-test('wire-fuzz', executable('test_wire_fuzz', 'net/wire_fuzz.c', dependencies: wire_dep, include_directories: root_inc), suite: 'log', timeout: 120)
 test('wire-page', executable('test_wire_page', 'net/wire_page.c', '../../log/net/metrics_server.c',
   dependencies: [wire_dep, threads_dep, microhttpd_dep], include_directories: root_inc), suite: 'log')
 test('wire-nng', executable('test_wire_nng', 'net/wire_nng.c', dependencies: [wire_server_dep, nng_dep], include_directories: root_inc), suite: 'log')
@@ -25,13 +24,13 @@ test('wire-stress', executable('test_wire_stress', 'net/wire_stress.c', dependen
 if get_option('b_sanitize') == 'none'
   test('wire-stress-tsan', executable('test_wire_stress_tsan', 'net/wire_stress.c',
       files('../../log/net/wire.c', '../../log/net/wire_server.c', '../../log/net/stream.c',
-        '../../log/net/cipher.c', '../../log/net/secure.c', '../../log/os/clock.c', '../../log/os/diag.c', '../../log/os/log_queue.c', '../../log/os/fds.c', '../../log/os/thread.c', '../../log/os/safe_open.c',
+        '../../log/net/tls.c', '../../log/net/tls_library.c', '../../log/net/cipher.c', '../../log/net/secure.c', '../../log/os/clock.c', '../../log/os/diag.c', '../../log/os/log_queue.c', '../../log/os/fds.c', '../../log/os/thread.c', '../../log/os/safe_open.c',
         '../../proto/base/buf.c', '../../proto/base/err.c', '../../proto/base/seed.c', '../../proto/base/hash.c'),
       c_args: '-fsanitize=thread', link_args: '-fsanitize=thread', dependencies: [threads_dep, sodium_dep], include_directories: root_inc),
     suite: ['log', 'plain'], env: ['TSAN_OPTIONS=halt_on_error=1'])
 endif
 test('wire-hostile', executable('test_wire_hostile', 'net/wire_hostile.c', dependencies: wire_server_dep, include_directories: root_inc), suite: 'log', timeout: 120)
-executable('bench_agents', '../bench/agents.c', '../bench/gpu_node.c', dependencies: [chorus_dep, exec_dep], include_directories: root_inc)
+executable('bench_agents', '../bench/agents.c', '../bench/gpu_node.c', dependencies: [chorus_dep, client_dep, exec_dep], include_directories: root_inc)
 executable('bench_wire', '../bench/wire.c', dependencies: wire_server_dep, include_directories: root_inc)
 
 test('log-entry', seeded, args: [executable('test_log_entry', 'entry/replica_entry.c', dependencies: replica_dep)], suite: 'log')

@@ -8,7 +8,7 @@
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/agent_link.h"
-#include "log/auth/auth_session.h"
+#include "log/client/client.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/net/req_client.h"
@@ -21,7 +21,6 @@ struct agent_link {
 	pthread_cond_t work;
 	struct req_client *client;
 	const struct auth_keys *keys;
-	struct auth_node_link auth;
 	char node[256];
 	int wake_fd;
 	enum { LINK_IDLE, LINK_ASKED, LINK_ANSWERED } state;
@@ -29,8 +28,6 @@ struct agent_link {
 	bool polls;
 	size_t followed; /* the last polled_address that it has turned to */
 	int64_t sent_usec; /* clock_boot_usec() */
-	int64_t base_usec, offset_usec; /* from that clock to the agent's, and from the agent's to the controller's */
-	bool retimed; /* this request is being repeated with the controller's time */
 	struct mu_buf body, reply;
 	int code;
 	struct mu_err err;
@@ -39,23 +36,19 @@ struct agent_link {
 /* Where the last poll was served. The other links follow, instead of each waiting for a failed controller. */
 static size_t polled_address;
 
-static int64_t signing_usec(const struct agent_link *l)
+static int send_dialog(void *client, const struct dialog *dialog, unsigned timeout_msec, struct mu_err *err)
 {
-	return clock_boot_usec() + l->base_usec + l->offset_usec;
+	return req_client_request(client, dialog, timeout_msec, err);
 }
 
 static int exchange(struct agent_link *l, struct mu_buf *reply, struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf envelope = {0}, answer = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf answer = {0};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const struct client_route route = {
+	    .keys = l->keys, .sender.node = l->node, .send = send_dialog, .arg = l->client, .timeout_msec = l->timeout_msec};
 	struct mu_view body = {l->body.data, l->body.len};
-	int code = auth_session_seal_request(&l->auth, l->keys, l->node, signing_usec(l), body, &envelope, err);
-	if (code == 0)
-		code = req_client_request(l->client, (struct mu_view){envelope.data, envelope.len},
-					  l->timeout_msec, &answer, err);
-	if (code == 0)
-		code = auth_session_open_reply(&l->auth, l->keys, (struct mu_view){answer.data, answer.len}, &arena,
-					       &body, err);
+	int code = client_exchange_bytes(&route, body, &answer, &arena, &body, err);
 	if (code == 0)
 		mu_buf_add(reply, body.data, body.len);
 	return code;
@@ -74,8 +67,6 @@ static void *run(void *arg)
 		struct mu_err err = {0};
 		mu_buf_reset(&l->reply);
 		int code = exchange(l, &l->reply, &err);
-		if (code && l->auth.in_session && !l->auth.has_session)
-			code = exchange(l, &l->reply, &err);
 		if (code)
 			req_client_rotate(l->client);
 		pthread_mutex_lock(&l->lock);
@@ -122,8 +113,6 @@ void agent_link_ask(struct agent_link *l, const Mu__Request *request, unsigned p
 	l->timeout_msec = timeout_msec;
 	l->polls = request->ask_case == MU__REQUEST__ASK_POLL;
 	l->sent_usec = clock_boot_usec();
-	l->base_usec = agent_clock_usec() - l->sent_usec;
-	l->retimed = false;
 	req_client_set_patience(l->client, patience_msec);
 	if (l->followed != polled_address)
 		req_client_select(l->client, polled_address);
@@ -131,23 +120,6 @@ void agent_link_ask(struct agent_link *l, const Mu__Request *request, unsigned p
 	l->state = LINK_ASKED;
 	pthread_cond_signal(&l->work);
 	pthread_mutex_unlock(&l->lock);
-}
-
-/* Repeats a request that was rejected for its time. The rejection is signed and names the request, so the time in it is
- * the controller's, and the repetition is as fresh as any request. */
-static bool retime(struct agent_link *l, const Mu__Reply *reply)
-{
-	int64_t off_usec = reply->now_usec - signing_usec(l);
-
-	if (l->retimed || reply->code != MU_EAUTH || !reply->has_now_usec || llabs(off_usec) < AUTH_WINDOW_SEC * INT64_C(500000))
-		return false;
-	pthread_mutex_lock(&l->lock);
-	l->offset_usec += off_usec;
-	l->retimed = true;
-	l->state = LINK_ASKED;
-	pthread_cond_signal(&l->work);
-	pthread_mutex_unlock(&l->lock);
-	return true;
 }
 
 bool agent_link_take(struct agent_link *l, struct mu_arena *arena, int *ret_code, Mu__Reply **ret,
@@ -170,8 +142,6 @@ bool agent_link_take(struct agent_link *l, struct mu_arena *arena, int *ret_code
 	pthread_mutex_unlock(&l->lock);
 	if (!there || !*ret)
 		return there;
-	if (retime(l, *ret))
-		return false;
 	agent_clock_learn(*ret, l->sent_usec);
 	if (l->polls && !(*ret)->code)
 		polled_address = l->followed = req_client_current(l->client);

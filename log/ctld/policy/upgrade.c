@@ -10,6 +10,7 @@
 #include "log/ctld/watch/history_servers.h"
 #include "log/ctld/watch/peer_status.h"
 #include "log/os/diag.h"
+#include "log/previous/ctld/window.h"
 #include "proto/schema/version.h"
 
 enum { ROUND_MSEC = 1000 };
@@ -283,7 +284,10 @@ static void raise_if_supported(struct ctl *c)
 	if (s.obstacle_count || s.awaited || c->suspect || c->in_flight >= CTL_IN_FLIGHT)
 		return;
 	unsettled_msec = ctl_mono_msec();
+	ctl_propose_flush(c, true); /* The rise and its window must share an entry. */
 	propose_rise(c, MU_LEVEL, NULL);
+	if (sch_level(c->st) == MU_PREVIOUS_LEVEL)
+		previous_window_open(c);
 	ctl_propose_flush(c, true);
 }
 

@@ -7,8 +7,6 @@
 #include <unistd.h>
 
 #include "log/auth/auth_discover.h"
-#include "log/auth/auth_join.h"
-#include "log/auth/auth_session.h"
 #include "log/auth/user_cache.h"
 #include "log/ctld/policy/remote_admin.h"
 #include "log/ctld/rpc/analysis.h"
@@ -24,6 +22,7 @@
 #include "log/ctld/rpc/token.h"
 #include "log/ctld/rpc/token_gate.h"
 #include "log/ctld/runtime/clock.h"
+#include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
@@ -40,6 +39,10 @@
 #include "log/ctld/runtime/rights.h"
 #include "log/ctld/runtime/trace.h"
 #include "log/ctld/runtime/traffic.h"
+#include "log/previous/ctld/senders.h"
+#include "log/previous/ctld/window.h"
+#include "log/previous/key_request.h"
+#include "log/previous/sealed.h"
 #include "log/shared/address.h"
 #include "proto/base/credential.h"
 #include "proto/config/keys.h"
@@ -47,18 +50,23 @@
 #include "proto/schema/required.h"
 #include "proto/schema/version.h"
 
-static void reply_now(struct ctl *c, struct wire_call *call, const struct auth_who *who, int code, const char *text)
+/* Appends the envelope of a reply that has only CODE to OUT. */
+static void pack_refusal(int code, struct mu_buf *out)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
-	struct mu_err err = {0};
 	Mu__Reply reply = MU__REPLY__INIT;
 
 	reply.has_code = 1;
 	reply.code = code;
-	reply.text = (char *)text;
 	mu_pb_pack(&reply.base, &body);
-	(void)auth_seal_reply(&c->keys, who, (struct mu_view){body.data, body.len}, &out, &err);
+	auth_reply_pack((struct mu_view){body.data, body.len}, out);
+}
+
+static void refuse_now(struct wire_call *call, int code)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+
+	pack_refusal(code, &out);
 	wire_reply(call, (struct mu_view){out.data, out.len});
 }
 
@@ -187,7 +195,7 @@ static void munge_report_to_core(struct ctl *c, void *arg)
 static bool take_munge_note(struct ctl *c, struct wire_call *call, const struct wire_peer *peer, struct mu_view bytes)
 {
 	char node[AUTH_NODE_MAX + 1];
-	enum mu_cause cause = auth_discover_read_note(bytes, node);
+	enum mu_cause cause = peer->has_tls ? auth_discover_read_note(bytes, node) : MU_CAUSE_NONE;
 
 	if (cause == MU_CAUSE_NONE)
 		return false;
@@ -195,7 +203,7 @@ static bool take_munge_note(struct ctl *c, struct wire_call *call, const struct 
 
 	if (report)
 		ctl_post(c, munge_report_to_core, report);
-	reply_now(c, call, NULL, MU_EAUTH, NULL);
+	refuse_now(call, MU_EAUTH);
 	return true;
 }
 
@@ -266,11 +274,16 @@ static void route(struct ctl *c, struct ctl_req *req)
 	}
 }
 
-static bool answer_key_request(struct ctl *c, struct wire_call *call, struct mu_view bytes)
+static bool answer_key_request(struct ctl *c, struct wire_call *call, const struct wire_peer *peer, struct mu_view bytes)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	/* Clients never return to a retired key, so they learn the new one only when a majority has it. */
+	bool may_tell_rotations = c->follow || ctl_generation_has_had_leader();
 
-	if (!auth_discover_answer(&c->keys, bytes, &out))
+	if (!peer->has_tls && previous_is_key_request(bytes))
+		previous_answer_key_request(&c->keys, previous_window_is_open(ctl_now_usec(c)) ? NULL : PREVIOUS_REFUSAL,
+					    bytes, &out);
+	else if (!auth_discover_answer(&c->keys, may_tell_rotations, bytes, peer, &out))
 		return false;
 	wire_reply(call, (struct mu_view){out.data, out.len});
 	return true;
@@ -368,17 +381,24 @@ static bool refuse_old_release(struct ctl *c, struct ctl_req *req)
 	return true;
 }
 
-/* What has crossed a network must be encrypted. A user's request must also be bound to its credential, or another user
- * may have made it. */
-static int check_protection(const struct ctl_req *req, const struct wire_peer *peer, struct mu_err *err)
+/* Sets the sender of REQ. */
+static int verify(struct ctl *c, struct ctl_req *req, const struct wire_peer *peer, struct mu_view bytes,
+		  struct mu_view *ret_body, struct mu_err *err)
 {
-	bool has_crossed_network = !peer->local || req->who.encrypted || req->who.sign_reply;
+	/* By the controllers' common time, in case this one's own clock is off. */
+	const struct auth_verifier verifier = {
+	    .keys = &c->keys, .now_usec = ctl_now_usec(c), .node_key = ctl_node_key_get, .arg = c, .arena = &req->arena};
+	bool is_previous = previous_is_request(bytes, peer);
 
-	if (!peer->local && !req->who.encrypted)
-		return mu_fail(err, MU_EAUTH, "A request over the network must be encrypted");
-	if (has_crossed_network && is_user(req) && !req->who.is_bound)
-		return mu_fail(err, MU_EAUTH, "A request over the network must be bound to its credential");
-	return 0;
+	if (is_previous && !previous_window_is_open(verifier.now_usec)) {
+		req->who = previous_who_unknown(bytes, peer);
+		return mu_fail(err, MU_EVERSION, "%s", PREVIOUS_REFUSAL);
+	}
+	int code = (is_previous ? previous_verify : auth_verify)(&verifier, bytes, peer, &req->who, ret_body, err);
+
+	if (!code && req->who.is_encrypted)
+		previous_senders_note(&req->who, peer->has_tls);
+	return code;
 }
 
 static void on_request(void *arg, struct wire_call *call, const struct wire_peer *peer, struct mu_view bytes)
@@ -390,23 +410,19 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 	int code;
 
 	atomic_fetch_add(&c->n.requests, 1);
-	if (answer_key_request(c, call, bytes) || take_munge_note(c, call, peer, bytes))
+	if (answer_key_request(c, call, peer, bytes) || take_munge_note(c, call, peer, bytes))
 		return;
 	if (atomic_fetch_add(&c->requests, 1) >= CTL_REQUESTS_MAX) {
 		atomic_fetch_sub(&c->requests, 1);
 		atomic_fetch_add(&c->n.refused_busy, 1);
-		reply_now(c, call, NULL, MU_EBUSY, NULL);
+		refuse_now(call, MU_EBUSY);
 		return;
 	}
 	req = ctl_req_new();
 	req->call = call;
 	req->received_usec = ctl_mono_usec();
 	req->deadline_msec = ctl_mono_msec() + CTL_REQUEST_SEC * 1000;
-	/* By the controllers' common time: one whose own clock is off still hears nodes whose clocks are right. */
-	int64_t now_usec = ctl_now_usec(c);
-	code = auth_join_is_request(bytes)
-		   ? auth_join_verify(&c->keys, bytes, peer, now_usec, &req->arena, &req->who, &body, &err)
-		   : auth_session_verify(&c->keys, bytes, peer, now_usec, ctl_node_key_get, c, &req->arena, &req->who, &body, &err);
+	code = verify(c, req, peer, bytes, &body, &err);
 	if (!code) {
 		/* The wire lends its bytes for this call only; the request goes on. */
 		req->raw = (struct mu_view){mu_arena_dup(&req->arena, body.data, body.len), body.len};
@@ -414,15 +430,12 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 		/* First, because the oldest releases neither encrypt nor bind their requests. */
 		if (refuse_old_release(c, req))
 			return;
-		code = check_protection(req, peer, &err);
+		if (req->who.previous.sign_reply && !req->who.previous.is_protected)
+			code = mu_fail(&err, MU_EAUTH, "A request over the network must be encrypted, and bound to its credential");
 	}
 	if (code) {
 		if (!atomic_load(&c->founded)) { /* it knows no node's key yet */
 			ctl_req_fail(c, req, MU_ENOTREADY, "This controller is not a member of a cluster yet.");
-			return;
-		}
-		if (auth_session_is_request(bytes)) { /* The node repeats it with a signature, and learns the cause then. */
-			ctl_req_fail(c, req, code, err.text);
 			return;
 		}
 		atomic_fetch_add(&c->n.refused_auth, 1);
@@ -478,21 +491,17 @@ int ctl_edge_open(struct ctl *c, struct mu_err *err)
 
 int ctl_edge_listen(struct ctl *c, const char *const *addresses, size_t count, struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf busy = {0};
-	Mu__Reply reply = MU__REPLY__INIT;
 	int code;
 
-	reply.has_code = 1;
-	reply.code = MU_EBUSY;
-	mu_pb_pack(&reply.base, &body);
-	(void)auth_seal_reply(&c->keys, NULL, (struct mu_view){body.data, body.len}, &busy, err);
+	pack_refusal(MU_EBUSY, &busy);
 	const Mu__Config *config = c->st && sch_founded(c->st) ? sch_config(c->st) : c->conf;
 	ctl_reset_user_cache(config);
 	ctl_edge_configure(c, config);
 	if (c->st)
 		ctl_groups_follow(c->st, NULL);
-	code = wire_server_open(addresses, count, CTL_REQUESTS_MAX, (struct mu_view){busy.data, busy.len}, on_request, c, &c->server, err);
+	code = wire_server_open(addresses, count, c->keys.has_secret ? c->keys.cluster_secret : NULL, CTL_REQUESTS_MAX,
+				(struct mu_view){busy.data, busy.len}, on_request, c, &c->server, err);
 	if (code)
 		return mu_wrap(err, "Listening for clients on %s%s%s", addresses[0], count > 1 ? " and " : "", count > 1 ? addresses[1] : "");
 	ctl_req_quota_set_rooms(wire_server_capacity(c->server));

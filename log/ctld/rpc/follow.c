@@ -61,7 +61,7 @@ static int read_addresses(struct ctl *c, struct mu_err *err)
 			if (!code)
 				code = auth_rotation_load(key_dir, c->keys.cluster_public, &c->conf_arena, &c->keys.rotations, err);
 			if (code)
-				return mu_wrap(err, "Reading the key for signing network replies");
+				return mu_wrap(err, "Reading the key for TLS");
 			c->keys.has_secret = c->keys.has_public = true;
 		}
 	}
@@ -82,6 +82,7 @@ static int read_clusters(struct ctl *c, struct mu_err *err)
 			return mu_fail(err, MU_ELIMIT, "MusterFollow lists more than %d clusters.",
 				       FOLLOW_CLUSTERS_MAX);
 		f->cluster[f->clusters].ctl = c;
+		f->cluster[f->clusters].index = (unsigned)f->clusters;
 		f->cluster[f->clusters++].conf_path = w;
 	}
 	return f->clusters

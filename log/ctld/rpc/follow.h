@@ -23,6 +23,7 @@ void ctl_follow_route(struct ctl *c, struct ctl_req *req);
 /* ---- one cluster (follow_log.c) ---- */
 struct followed {
 	struct ctl *ctl;
+	unsigned index; /* among the clusters */
 	const char *name, *conf_path;
 	struct mu_arena arena;
 	Mu__Config *conf;

@@ -11,10 +11,12 @@
 
 #include "log/auth/auth_discover.h"
 #include "log/client/client.h"
+#include "log/client/discover.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/view/keep.h"
 #include "log/net/req_client.h"
 #include "log/os/files.h"
+#include "log/previous/ctld/window.h"
 #include "log/raft/generation.h"
 #include "log/shared/entry_fold.h"
 #include "log/shared/setup.h"
@@ -44,9 +46,9 @@ static void connect_to(struct followed *f)
 	f->discovery = f->keys.has_public ? NULL : wire_client_new(tcp, tcps);
 }
 
-static int send_request(void *client, struct mu_view request, unsigned timeout_msec, struct mu_buf *out, struct mu_err *err)
+static int send_request(void *client, const struct dialog *dialog, unsigned timeout_msec, struct mu_err *err)
 {
-	return req_client_request(client, request, timeout_msec, out, err);
+	return req_client_request(client, dialog, timeout_msec, err);
 }
 
 static int ask_by(struct followed *f, bool local, struct mu_view body, struct mu_arena *arena, Mu__Reply **ret, struct mu_err *err)
@@ -54,7 +56,7 @@ static int ask_by(struct followed *f, bool local, struct mu_view body, struct mu
 	struct client_route route = {.keys = local ? NULL : &f->keys, .send = send_request, .arg = local ? f->local : f->remote,
 				     .timeout_msec = local ? LOCAL_MSEC : ASK_MSEC};
 	int code = local || f->keys.has_public ? 0
-					       : auth_discover(f->discovery, mu_conf_SlurmUser(f->conf),
+					       : client_discover(f->discovery, mu_conf_SlurmUser(f->conf),
 							       ASK_MSEC, f->keys.cluster_public, err);
 
 	if (!code && !local) {
@@ -216,6 +218,7 @@ static int follow_once(struct followed *f, struct mu_err *err)
 	if (continues_copy(f, reply->log))
 		atomic_store(&f->heard_msec, ctl_mono_msec());
 	code = take_page(f, reply->log, &arena, err);
+	previous_window_follow(f->index, f->st);
 	/* What was folded and could not be written cannot be folded again. */
 	if (code && code != MU_ENOTREADY)
 		atomic_store(&f->lost, true);

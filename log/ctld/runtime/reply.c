@@ -1,15 +1,14 @@
-/* log/ctld/runtime/reply.c: replies on their way out. One that crosses a network is sealed and signed, which takes a tenth of a millisecond and
- * more: threads of their own do it, so that ten thousand nodes cost the core nothing but a copy. One to a local socket is sent at
+/* log/ctld/runtime/reply.c: replies on their way out. One that crosses a network is encrypted and passes through TCP:
+ * threads of their own do that, so that ten thousand nodes cost the core nothing but a copy. One to a local socket is sent at
  * once. Owns: the queue of replies to be sealed; each is the answer to a call, so it is as bounded as the calls are. */
 #include "log/ctld/runtime/ctld.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "log/auth/auth_session.h"
 #include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/reply.h"
-#include "log/os/diag.h"
+#include "log/previous/sealed.h"
 #include "proto/base/alloc.h"
 #include "proto/schema/pb.h"
 
@@ -34,8 +33,7 @@ struct ctl_sealers {
 };
 
 /* Encoded messages merge when they are joined. */
-static struct mu_view add_node_fields(const struct ctl *c, const struct auth_who *who, struct mu_view body,
-				      struct mu_buf *joined)
+static struct mu_view add_node_fields(const struct ctl *c, struct mu_view body, struct mu_buf *joined)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__Reply grant = MU__REPLY__INIT;
@@ -51,17 +49,15 @@ static struct mu_view add_node_fields(const struct ctl *c, const struct auth_who
 void ctl_reply_now(struct ctl *c, struct wire_call *call, const struct auth_who *who, struct mu_view body)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0}, joined = {0};
-	struct mu_err err = {0};
-
-	/* Clients never return to a retired key, so they learn the new one only when a majority has it. */
-	bool premature = who->other_key && !c->follow && !ctl_generation_has_had_leader();
+	/* As in edge.c, clients learn a new key only when a majority has it. */
+	bool premature = who->previous.other_key && !c->follow && !ctl_generation_has_had_leader();
 
 	if (who->is_node)
-		body = add_node_fields(c, who, body, &joined);
-	if (who->session_use == AUTH_SESSION_USED)
-		auth_session_seal_reply(who, body, &out);
-	else if (auth_seal_reply(&c->keys, premature ? NULL : who, body, &out, &err))
-		diag_error("Cannot sign or encrypt a reply: %s", err.text);
+		body = add_node_fields(c, body, &joined);
+	if (who->previous.sign_reply && !premature)
+		previous_seal_reply(&c->keys, &who->previous, body, &out);
+	else
+		auth_reply_pack(body, &out);
 	wire_reply(call, (struct mu_view){out.data, out.len});
 }
 
@@ -91,7 +87,7 @@ void ctl_reply(struct ctl *c, struct wire_call *call, const struct auth_who *who
 	struct ctl_sealers *s = c->sealers;
 	struct outgoing *o;
 
-	if (!s || !(who->seal_reply || who->sign_reply || who->encrypted)) {
+	if (!s || !who->is_encrypted) {
 		ctl_reply_now(c, call, who, body);
 		return;
 	}

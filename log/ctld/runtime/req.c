@@ -57,14 +57,11 @@ struct ctl_req *ctl_req_move(struct ctl_req *req)
 	return moved;
 }
 
-/* If REQ was never admitted, its credential is forgotten too. */
 static void release_quotas(struct ctl_req *req)
 {
 	for (enum ctl_quota quota = 0; quota < CTL_QUOTA_COUNT; quota++)
 		if (req->quota.held[quota])
 			ctl_quota_release(quota, req->quota.owner, req->quota.held[quota]);
-	if (req->who.is_remembered && !req->quota.is_admitted)
-		auth_seen_forget(&req->who.mark);
 }
 
 void ctl_req_free(struct ctl *c, struct ctl_req *req)

@@ -62,6 +62,5 @@ bool ctl_req_quota_admit(struct ctl *c, struct ctl_req *req, bool is_reserved)
 		if (!hold(c, req, CTL_QUOTA_REQUEST_BYTES, (int64_t)req->raw.len))
 			return false;
 	}
-	req->quota.is_admitted = true;
 	return true;
 }

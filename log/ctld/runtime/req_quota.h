@@ -12,7 +12,6 @@
 struct ctl_req_quota {
 	uint64_t owner;
 	int64_t held[CTL_QUOTA_COUNT];
-	bool is_admitted;
 	bool
 	    may_not_wait; /* a wait for a job beyond the quota: it is answered if it is over, and else refused */
 };

@@ -20,6 +20,7 @@
 #include "log/ctld/view/workers.h"
 #include "log/ctld/view/snapshot.h"
 #include "log/os/diag.h"
+#include "log/previous/ctld/window.h"
 #include "log/shared/state_dir.h"
 #include "proto/base/alloc.h"
 #include "proto/base/map.h"
@@ -251,6 +252,7 @@ static void switched(struct ctl *c, void *arg)
 	ctl_groups_follow(c->st, NULL);
 	ctl_member_refresh(c);
 	atomic_store(&c->feature_version, sch_level(c->st));
+	previous_window_follow(0, c->st);
 	diag_info("Controller %s installed a snapshot at position %llu from another controller.", c->opt.name,
 		  (unsigned long long)in->pos);
 	install_end(c, true);

@@ -323,15 +323,14 @@ static void handle(void *arg, struct wire_call *call, const struct wire_peer *pe
 	Mu__Reply reply = MU__REPLY__INIT;
 	struct mu_buf packed = {0}, out = {0};
 
-	if (auth_verify(NULL, bytes, peer, (int64_t)time(NULL) * 1000000, NULL, NULL, &arena, &who, &body,
-			&err) == 0) {
+	if (auth_verify(&(struct auth_verifier){.arena = &arena}, bytes, peer, &who, &body, &err) == 0) {
 		Mu__Request *r =
 		    (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, body.data, body.len, &arena);
 
 		if (r)
 			answer(r, &reply, &arena);
 		mu_pb_pack(&reply.base, &packed);
-		auth_seal_reply(NULL, &who, (struct mu_view){packed.data, packed.len}, &out, &err);
+		auth_reply_pack((struct mu_view){packed.data, packed.len}, &out);
 	}
 	wire_reply(call, (struct mu_view){out.data, out.len});
 	mu_buf_free(&packed);
@@ -357,7 +356,7 @@ int main(int argc, char **argv)
 	sigaddset(&set, SIGTERM);
 	sigprocmask(SIG_BLOCK, &set, NULL);
 	address[0] = mu_arena_printf(&forever, "ipc://%s", argv[1]);
-	if (wire_server_open(address, 1, 64, (struct mu_view){0}, handle, NULL, &server, &err))
+	if (wire_server_open(address, 1, NULL, 64, (struct mu_view){0}, handle, NULL, &server, &err))
 		die("cannot listen", err.text);
 	printf("ready\n");
 	fflush(stdout);

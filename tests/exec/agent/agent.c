@@ -21,6 +21,9 @@
 #include "tests/exec/check.h"
 #include "tests/exec/agent/fakectl.h"
 #include "tests/size.h"
+#include "tests/free_port.h"
+
+static unsigned controller_port;
 
 enum { USER = 65534, WAIT_MSEC = 30000 };
 
@@ -111,12 +114,12 @@ static void make_place(void)
 	}
 	devices = make_devices();
 	snprintf(text, sizeof text,
-		 "ClusterName=%s\nSlurmctldHost=c1(127.0.0.1)\nMusterRunDir=%s/run\nMusterKeyDir=%s/"
+		 "ClusterName=%s\nSlurmctldHost=c1(127.0.0.1)\nSlurmctldPort=%u\nMusterRunDir=%s/run\nMusterKeyDir=%s/"
 		 "keys\nSlurmdSpoolDir=%s/spool/%%n\n"
 		 "SlurmdPidFile=%s/run/%%n.pid\nKillWait=1\nMusterHeartbeat=1\n%s"
 		 "NodeName=n1 NodeAddr=127.0.0.1 CPUs=8 RealMemory=4096 %s\n"
 		 "PartitionName=debug Nodes=n1 Default=YES\n",
-		 cluster, top, top, top, top, devices ? "GresTypes=gpu\n" : "", devices ? "Gres=gpu:2" : "");
+		 cluster, controller_port, top, top, top, top, devices ? "GresTypes=gpu\n" : "", devices ? "Gres=gpu:2" : "");
 	put_file("muster.conf", text);
 	snprintf(text, sizeof text, "NodeName=n1 Name=gpu File=%s/gpu[0-1]\n", top);
 	if (devices)
@@ -675,8 +678,9 @@ int main(int argc, char **argv)
 		printf("skipped: %s\n", getuid() ? "not root" : err.text);
 		return CHECK_SKIP;
 	}
+	controller_port = free_port();
 	make_place();
-	snprintf(address, sizeof address, "ipc://%s/run/musterd.c1.sock", top);
+	snprintf(address, sizeof address, "tcp://127.0.0.1:%u", controller_port);
 	snprintf(keys, sizeof keys, "%s/keys", top);
 	if (fakectl_open(address, keys, "n1", &ctl, &err)) {
 		printf("%s\n", err.text);

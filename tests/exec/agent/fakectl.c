@@ -155,12 +155,10 @@ static Mu__OrderSet *set_of(struct fakectl *f, struct mu_arena *arena)
 static void answer(struct fakectl *f, struct wire_call *call, const struct auth_who *who, Mu__Reply *reply)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0}, envelope = {0};
-	struct mu_err err = {0};
 	reply->has_feature_version = true;
 	reply->feature_version = f->feature_version;
 	mu_pb_pack(&reply->base, &body);
-	if (auth_seal_reply(&f->keys, who, (struct mu_view){body.data, body.len}, &envelope, &err))
-		printf("fakectl: %s\n", err.text);
+	auth_reply_pack((struct mu_view){body.data, body.len}, &envelope);
 	wire_reply(call, (struct mu_view){envelope.data, envelope.len});
 }
 
@@ -277,8 +275,8 @@ static void handle(void *arg, struct wire_call *call, const struct wire_peer *pe
 	struct mu_err err = {0};
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__Request *r = NULL;
-	if (auth_verify(&f->keys, request, peer, clock_wall_usec(), node_key, f, &arena, &who, &body, &err) ==
-	    0)
+	const struct auth_verifier verifier = {&f->keys, clock_wall_usec(), node_key, f, &arena};
+	if (auth_verify(&verifier, request, peer, &who, &body, &err) == 0)
 		r = (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, body.data, body.len, &arena);
 	pthread_mutex_lock(&f->lock);
 	if (!r || !who.is_node) {
@@ -356,7 +354,7 @@ int fakectl_open(const char *address, const char *key_dir, const char *node, str
 	f->pos = 10;
 	f->feature_version = MU_LEVEL;
 	if (code == 0)
-		code = wire_server_open(&address, 1, 1024, (struct mu_view){0}, handle, f, &f->server, err);
+		code = wire_server_open(&address, 1, f->keys.cluster_secret, 1024, (struct mu_view){0}, handle, f, &f->server, err);
 	if (code) {
 		free(f);
 		return code;

@@ -11,6 +11,7 @@
 #include "log/net/stream.h"
 #include "log/net/wire.h"
 #include "log/os/clock.h"
+#include "tests/log/net/plain_dialog.h"
 #include "tests/log/net/wire_help.h"
 
 /* A client that waited for half of LONG_MSEC would exceed the suite's limit. */
@@ -49,7 +50,7 @@ static int try_start(struct server *s)
 
 	if (!*url)
 		choose_url(s);
-	return wire_server_open(&url, 1, 16, view("busy"), on_request, s, &s->wire, NULL);
+	return wire_server_open(&url, 1, server_secret(), 16, view("busy"), on_request, s, &s->wire, NULL);
 }
 
 static void start(struct server *s)
@@ -72,18 +73,26 @@ static struct req_client *client_of(const struct server *first, const struct ser
 	return req_client_new(urls, second ? 2 : 1);
 }
 
+static int request(struct req_client *c, struct mu_view bytes, unsigned timeout_msec, struct mu_buf *out,
+		   struct mu_err *err)
+{
+	const struct dialog dialog = {.run = plain_run, .arg = &(struct plain_message){bytes, out}};
+
+	return req_client_request(c, &dialog, timeout_msec, err);
+}
+
 static void expect_answer(struct req_client *c, unsigned timeout_msec, const struct server *from)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
 	struct mu_err err = {0};
 
-	cr_assert_eq(req_client_request(c, view("who"), timeout_msec, &out, &err), 0, "%s", err.text);
+	cr_assert_eq(request(c, view("who"), timeout_msec, &out, &err), 0, "%s", err.text);
 	cr_assert_str_eq((char *)out.data, from->url);
 }
 
 Test(req_client, sizes_and_address_families)
 {
-	static const size_t sizes[] = {0, 1, 5000, WIRE_MAX_TCP - 4};
+	static const size_t sizes[] = {0, 1, 5000, WIRE_MAX_REQUEST - 4};
 	struct server s[3] = {0};
 
 	(void)snprintf(s[1].url, sizeof s[1].url, "ipc:///tmp/mu-req-client.%u", free_port());
@@ -98,13 +107,56 @@ Test(req_client, sizes_and_address_families)
 			MU_CLEANUP(mu_buf_free) struct mu_buf in = {0}, out = {0};
 
 			memset(mu_buf_grow(&in, sizes[k]), 'a', sizes[k]);
-			cr_assert_eq(
-			    req_client_request(c, (struct mu_view){in.data, in.len}, 20000, &out, NULL), 0);
+			cr_assert_eq(request(c, (struct mu_view){in.data, in.len}, 20000, &out, NULL), 0);
 			cr_assert(out.len == in.len && (!in.len || memcmp(in.data, out.data, in.len) == 0));
 		}
 		req_client_free(c);
 		stop(&s[i]);
 	}
+}
+
+static void tell_channel(void *arg, struct wire_call *call, const struct wire_peer *peer,
+			 struct mu_view bytes)
+{
+	wire_reply(call, (struct mu_view){(const uint8_t *)&peer->channel,
+					  peer->has_tls ? sizeof peer->channel : 0});
+}
+
+static int compare_channels(void *own_public, struct dialog_link *link, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	struct tls_channel seen;
+
+	cr_assert_eq(link->exchange(link, view(""), DIALOG_NO_EFFECT, &out, err), 0);
+	cr_assert(link->transport == DIALOG_TLS && out.len == sizeof seen);
+	memcpy(&seen, out.data, sizeof seen);
+	cr_assert_arr_eq(link->channel.peer_key, server_secret() + TLS_KEY_BYTES, TLS_KEY_BYTES);
+	cr_assert_arr_eq(seen.peer_key, own_public, TLS_KEY_BYTES);
+	cr_assert_arr_eq(seen.binding, link->channel.binding, TLS_BINDING_BYTES);
+	return mu_fail(err, MU_EAUTH, "the dialog's own error");
+}
+
+Test(req_client, a_dialog_sees_the_channel_that_the_server_sees)
+{
+	uint8_t public_key[crypto_sign_PUBLICKEYBYTES], secret[crypto_sign_SECRETKEYBYTES];
+	const struct dialog dialog = {secret, compare_channels, public_key};
+	struct server s = {0};
+	const char *url = s.url;
+
+	cr_assert(sodium_init() >= 0);
+	crypto_sign_keypair(public_key, secret);
+	choose_url(&s);
+	cr_assert_eq(
+	    wire_server_open(&url, 1, server_secret(), 16, view("busy"), tell_channel, NULL, &s.wire, NULL),
+	    0);
+	struct req_client *c = client_of(&s, NULL);
+	struct wire_client *plain = wire_client_new(&url, 1);
+
+	cr_assert_eq(req_client_request(c, &dialog, LONG_MSEC, NULL), MU_EAUTH);
+	cr_assert_eq(wire_request(plain, &dialog, LONG_MSEC, NULL), MU_EAUTH);
+	req_client_free(c);
+	wire_client_free(plain);
+	stop(&s);
 }
 
 Test(req_client, rotation_and_restart)
@@ -187,8 +239,8 @@ Test(req_client, errors)
 	} table[] = {{&absent, 1, MU_ECONNECT},
 		     {&silent, 1, MU_ETIMEOUT},
 		     {&malformed, 1, MU_EINVAL},
-		     {&silent, WIRE_MAX_TCP, MU_ELIMIT}};
-	static uint8_t bytes[WIRE_MAX_TCP];
+		     {&silent, WIRE_MAX_REQUEST, MU_ELIMIT}};
+	static uint8_t bytes[WIRE_MAX_REQUEST];
 
 	start(&silent);
 	choose_url(&absent);
@@ -196,7 +248,7 @@ Test(req_client, errors)
 		struct req_client *c = client_of(table[i].server, NULL);
 		struct mu_buf out = {0};
 
-		cr_expect_eq(req_client_request(c, (struct mu_view){bytes, table[i].bytes}, 300, &out, NULL),
+		cr_expect_eq(request(c, (struct mu_view){bytes, table[i].bytes}, 300, &out, NULL),
 			     table[i].code, "row %zu", i);
 		cr_expect_eq(out.len, 0);
 		req_client_free(c);
@@ -208,7 +260,7 @@ Test(req_client, errors)
 static bool serve_with_pause(int listener)
 {
 	static const uint8_t greeting[] = {0, 'S', 'P', 0, 0, 0x31, 0, 0};
-	uint8_t request[8 + 4 + 3]; /* length, request ID, body */
+	uint8_t request[1 + 8 + 4 + 3]; /* type, length, request ID, body */
 	int probe = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
 
 	if (send(probe, greeting, sizeof greeting, MSG_NOSIGNAL) != sizeof greeting)
@@ -236,16 +288,17 @@ Test(req_client, pause_of_the_client_does_not_end_its_dial)
 	struct server s = {0};
 	int listener, status;
 
-	choose_url(&s);
-	cr_assert_eq(stream_listen(s.url, 0, &listener, NULL), 0);
+	(void)snprintf(s.url, sizeof s.url, "ipc:///tmp/mu-req-client.%u", free_port());
+	cr_assert_eq(stream_listen(s.url, 0600, &listener, NULL), 0);
 	pid_t server = fork();
 	cr_assert_geq(server, 0);
 	if (server == 0)
 		_exit(!serve_with_pause(listener));
 	close(listener);
 	struct req_client *c = client_of(&s, NULL);
-	cr_expect_eq(req_client_request(c, view("who"), 30000, &out, NULL), 0);
+	cr_expect_eq(request(c, view("who"), 30000, &out, NULL), 0);
 	req_client_free(c);
+	unlink(s.url + strlen("ipc://"));
 	cr_assert_eq(waitpid(server, &status, 0), server);
 	cr_expect_eq(status, 0, "the client gave up the dial instead of sending its request");
 }
@@ -271,7 +324,7 @@ Test(req_client, abandoned_connections_leave_no_descriptors)
 		for (unsigned i = 0; i < 4; i++) {
 			MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
 
-			(void)req_client_request(c, view("who"), 1 + i % 2, &out, NULL);
+			(void)request(c, view("who"), 1 + i % 2, &out, NULL);
 			req_client_rotate(c);
 		}
 		expect_answer(c, LONG_MSEC, &s);

@@ -10,6 +10,7 @@
 #include "log/os/clock.h"
 #include "log/net/stream.h"
 #include "log/net/wire.h"
+#include "tests/log/net/plain_dialog.h"
 #include "tests/log/net/wire_help.h"
 
 static char dir[] = "/tmp/mu-wire-XXXXXX";
@@ -65,7 +66,7 @@ static struct wire_server *open_server(size_t max_waiting, const char *name)
 	const char *urls[] = {unix_url, tcp_url};
 	struct wire_server *s = NULL;
 	struct mu_err err = {0};
-	int code = wire_server_open(urls, 2, max_waiting, view("busy"), on_request, (void *)name, &s, &err);
+	int code = wire_server_open(urls, 2, server_secret(), max_waiting, view("busy"), on_request, (void *)name, &s, &err);
 	if (code)
 		fprintf(stderr, "%s\n", err.text);
 	CHECK(code == 0);
@@ -76,7 +77,7 @@ static int ask(struct wire_client *c, const char *what, unsigned msec, struct mu
 {
 	struct mu_err err = {0};
 	mu_buf_reset(out);
-	int code = wire_request(c, view(what), msec, out, &err);
+	int code = plain_request(c, view(what), msec, out, &err);
 	CHECK((code == 0) == (err.text[0] == '\0'));
 	return code;
 }
@@ -94,14 +95,14 @@ static void echoes(void)
 			mu_buf_reset(&out);
 			mu_buf_str(&out, "kept");
 			struct mu_err err = {0};
-			int code = wire_request(c, (struct mu_view){in.data, in.len}, 20000, &out, &err);
+			int code = plain_request(c, (struct mu_view){in.data, in.len}, 20000, &out, &err);
 			if (code)
 				fprintf(stderr, "%s\n", err.text);
 			CHECK(code == 0 && out.len == sizes[i] + 4);
 			CHECK(memcmp(out.data, "kept", 4) == 0 && memcmp(out.data + 4, in.data, in.len) == 0);
 		}
 		mu_buf_grow(&in, 1);
-		CHECK(wire_request(c, (struct mu_view){in.data, in.len}, 20000, &out, NULL) == MU_ELIMIT);
+		CHECK(plain_request(c, (struct mu_view){in.data, in.len}, 20000, &out, NULL) == MU_ELIMIT);
 		CHECK(ask(c, "big", 20000, &out) == MU_ELIMIT && out.len == 0);
 		CHECK(ask(c, "again", 20000, &out) == 0 && out.len == 5);
 		wire_client_free(c);
@@ -154,7 +155,7 @@ static void *ask_thread(void *arg)
 {
 	struct asker *a = arg;
 	struct wire_client *c = wire_client_new(&a->url, 1);
-	a->code = wire_request(c, view(a->what), a->msec, &a->out, NULL);
+	a->code = plain_request(c, view(a->what), a->msec, &a->out, NULL);
 	wire_client_free(c);
 	return NULL;
 }
@@ -323,7 +324,7 @@ static void refused_addresses(void)
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		struct wire_server *s = NULL;
 		struct mu_err err = {0};
-		CHECK(wire_server_open(&table[i].url, 1, 4, view("busy"), on_request, "x", &s, &err) ==
+		CHECK(wire_server_open(&table[i].url, 1, server_secret(), 4, view("busy"), on_request, "x", &s, &err) ==
 		      table[i].code);
 		CHECK(s == NULL && err.text[0]);
 	}
@@ -331,7 +332,7 @@ static void refused_addresses(void)
 	struct wire_server *s = open_server(4, "first"), *second = NULL;
 	const char *urls[] = {unix_url, tcp_url};
 	for (int i = 0; i < 2; i++)
-		CHECK(wire_server_open(&urls[i], 1, 4, view("busy"), on_request, "x", &second, NULL) ==
+		CHECK(wire_server_open(&urls[i], 1, server_secret(), 4, view("busy"), on_request, "x", &second, NULL) ==
 		      MU_EIO);
 	struct wire_client *c = wire_client_new(urls, 1);
 	struct mu_buf out = {0};

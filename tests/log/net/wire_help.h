@@ -12,23 +12,12 @@
 
 #include "proto/base/buf.h"
 #include "tests/check.h"
+#include "tests/free_port.h"
 #include "tests/size.h"
 
 static inline struct mu_view view(const char *text)
 {
 	return (struct mu_view){(const uint8_t *)text, strlen(text)};
-}
-
-/* A loopback port that nobody listens on just now. */
-static inline unsigned free_port(void)
-{
-	struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	socklen_t len = sizeof a;
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	CHECK(fd >= 0 && bind(fd, (struct sockaddr *)&a, len) == 0 &&
-	      getsockname(fd, (struct sockaddr *)&a, &len) == 0);
-	close(fd);
-	return ntohs(a.sin_port);
 }
 
 /* FAST, CI or FULL by MUSTER_TEST_SIZE. */

@@ -16,6 +16,7 @@
 #include "log/net/stream.h"
 #include "log/net/wire.h"
 #include "proto/base/seed.h"
+#include "tests/log/net/plain_dialog.h"
 #include "tests/log/net/wire_help.h"
 
 static char dir[] = "/tmp/mu-hostile-XXXXXX";
@@ -50,7 +51,7 @@ static void serves(void)
 		struct wire_client *c = wire_client_new(&urls[u], 1);
 		struct mu_buf out = {0};
 		struct mu_err err = {0};
-		int code = wire_request(c, view("still here?"), 10000, &out, &err);
+		int code = plain_request(c, view("still here?"), 10000, &out, &err);
 		if (code)
 			fprintf(stderr, "%s\n", err.text);
 		CHECK(code == 0 && out.len == 11);
@@ -88,7 +89,10 @@ static void openings(struct wire_server *s)
 	    {"GET / HTTP/1.1\r\nHost: x\r\n\r\n", 27, false, false, true},
 	    {"\0SP\0\0\x31\0\0", 8, false, false, true}, /* another replier */
 	    {"\0SP\1\0\x30\0\0", 8, false, false, true},
-	    {"\x16\x03\x01\x02\x00\x01\x00\x01", 8, false, false, true},
+	    {"\x16\x03\x01\x02\x00\x01\x00\x01", 8, true, false, true},
+	    {"\x16\x03\x01\x02\x00\x01\x00\x01", 8, false, true, false}, /* a part of a handshake */
+	    {"\x16\x03\x01\xff\xff\x01\x00\x01", 8, false, true, true},  /* a record beyond the bound */
+	    {"\x16\x03\x01\x00\x04\x01\x00\x00\x00", 9, false, true, true}, /* an empty ClientHello */
 	    {"\0SP\0\0\x30\0\0\0\0\0\0\x40\0\0\0\x80\0\0\1", 20, false, true, true}, /* 1 GiB */
 	    {"\0SP\0\0\x30\0\0\1\0\0\0\0\x40\0\0\0\x80\0\0\1", 21, true, false, true},
 	    {"\0SP\0\0\x30\0\0\xff\xff\xff\xff\xff\xff\xff\xff\x80\0\0\1", 20, false, true, true},
@@ -118,7 +122,7 @@ static void openings(struct wire_server *s)
 			       (n = recv(fd, reply, sizeof reply, 0)) > 0)
 				all += n;
 			CHECK(!table[i].cut || p.revents); /* closed, not merely silent */
-			CHECK(all <= 8);		   /* its hello and nothing else */
+			CHECK(all <= 8);		   /* its hello or an alert, and nothing else */
 			serves();
 			if (i % 2) {
 				struct linger reset = {1, 0};
@@ -229,7 +233,7 @@ static void stalled_readers(struct wire_server *s)
 static void silent(void)
 {
 	struct wire_server *s = NULL;
-	CHECK(wire_server_open(urls, 2, 16, view("busy"), on_request, NULL, &s, NULL) == 0);
+	CHECK(wire_server_open(urls, 2, server_secret(), 16, view("busy"), on_request, NULL, &s, NULL) == 0);
 	wire_server_spans(s, 100, 100, 100);
 	static const char *const kinds[] = {"", "\0SP\0\0\x30\0\0", "\0SP\0\0\x30\0\0\0\0\0"};
 	static const size_t lens[] = {0, 8, 11};
@@ -248,9 +252,9 @@ static void silent(void)
 	/* An honest client whose connection was closed for idleness notices nothing. */
 	struct wire_client *c = wire_client_new(&urls[0], 1);
 	struct mu_buf out = {0};
-	CHECK(wire_request(c, view("a"), 5000, &out, NULL) == 0);
+	CHECK(plain_request(c, view("a"), 5000, &out, NULL) == 0);
 	drained(s);
-	CHECK(wire_request(c, view("b"), 5000, &out, NULL) == 0 && out.len == 2);
+	CHECK(plain_request(c, view("b"), 5000, &out, NULL) == 0 && out.len == 2);
 	wire_client_free(c);
 	mu_buf_free(&out);
 	for (int i = 0; i < 3; i++)
@@ -295,7 +299,7 @@ static void scarce(void)
 		struct __user_cap_data_struct caps[2] = {0};
 		CHECK(setrlimit(RLIMIT_NOFILE, &few) == 0 && syscall(SYS_capset, &head, caps) == 0);
 		struct wire_server *s = NULL;
-		CHECK(wire_server_open(urls, 2, 16, view("busy"), on_request, NULL, &s, NULL) == 0);
+		CHECK(wire_server_open(urls, 2, server_secret(), 16, view("busy"), on_request, NULL, &s, NULL) == 0);
 		int spare = open("/dev/null", O_RDONLY | O_CLOEXEC);
 		for (;;) {
 			struct wire_stats stats;
@@ -376,7 +380,7 @@ static void false_server(unsigned count)
 	for (unsigned i = 0; i < count; i++) {
 		struct wire_client *c = wire_client_new(list, 1);
 		struct mu_buf out = {0};
-		if (wire_request(c, view("x"), 40, &out, NULL) == 0) {
+		if (plain_request(c, view("x"), 40, &out, NULL) == 0) {
 			/* A changed length may cut the answer short; nothing else passes. */
 			CHECK(out.len <= 5 &&
 			      memcmp(out.data ? (char *)out.data : "", "right", out.len) == 0);
@@ -405,7 +409,7 @@ int main(void)
 	scarce();
 	silent();
 	struct wire_server *s = NULL;
-	CHECK(wire_server_open(urls, 2, 64, view("busy"), on_request, NULL, &s, NULL) == 0);
+	CHECK(wire_server_open(urls, 2, server_secret(), 64, view("busy"), on_request, NULL, &s, NULL) == 0);
 	wire_server_spans(s, 600000, 600000, 600000); /* nobody is cut for being slow on a busy host */
 	openings(s);
 	noise(s, sized(400, 2000, 10000));

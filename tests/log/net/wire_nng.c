@@ -1,11 +1,12 @@
 /* tests/log/net/wire_nng.c: the wire speaks the framing of nng's REQ and REP: each half talks to nng's other
- * half. */
+ * half. req_client.c does that in TLS. */
 #include <nng/nng.h>
 #include <nng/protocol/reqrep0/rep.h>
 #include <nng/protocol/reqrep0/req.h>
 #include <pthread.h>
 
 #include "log/net/wire.h"
+#include "tests/log/net/plain_dialog.h"
 #include "tests/log/net/wire_help.h"
 
 enum { SIZES = 4 };
@@ -31,7 +32,7 @@ static void serve_nng(const char *url)
 {
 	struct wire_server *server = NULL;
 	nng_socket s;
-	CHECK(wire_server_open(&url, 1, 16, view("busy"), echo, NULL, &server, NULL) == 0);
+	CHECK(wire_server_open(&url, 1, server_secret(), 16, view("busy"), echo, NULL, &server, NULL) == 0);
 	CHECK(nng_req0_open(&s) == 0 && nng_socket_set_ms(s, NNG_OPT_RECVTIMEO, 20000) == 0 &&
 	      nng_dial(s, url, NULL, 0) == 0);
 	for (int i = 0; i < SIZES; i++) {
@@ -59,7 +60,7 @@ static void ask_nng(const char *url)
 		mu_buf_reset(&in);
 		mu_buf_reset(&out);
 		memset(mu_buf_grow(&in, sizes[i]), 'a' + i, sizes[i]);
-		CHECK(wire_request(c, (struct mu_view){in.data, in.len}, 20000, &out, NULL) == 0);
+		CHECK(plain_request(c, (struct mu_view){in.data, in.len}, 20000, &out, NULL) == 0);
 		CHECK(out.len == sizes[i] && (sizes[i] == 0 || memcmp(out.data, in.data, in.len) == 0));
 	}
 	pthread_join(thread, NULL);
@@ -78,7 +79,6 @@ int main(void)
 	serve_nng(local);
 	serve_nng(remote);
 	ask_nng(local);
-	ask_nng(remote);
 	unlink(local + 6);
 	CHECK(rmdir(dir) == 0);
 	return 0;

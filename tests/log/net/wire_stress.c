@@ -6,6 +6,7 @@
 #include "log/os/clock.h"
 #include "log/net/wire.h"
 #include "proto/base/seed.h"
+#include "tests/log/net/plain_dialog.h"
 #include "tests/log/net/wire_help.h"
 
 enum { CLIENTS = 12, ANSWERERS = 3, QUEUE = 256 };
@@ -90,7 +91,7 @@ static void *ask(void *arg)
 		unsigned patience = mu_seed_below(&seed, 10) == 0 ? 1 : 1500;
 		if (mu_seed_below(&seed, 50) == 0)
 			wire_client_rotate(c); /* a new connection */
-		int code = wire_request(c, (struct mu_view){in.data, in.len}, patience, &out, NULL);
+		int code = plain_request(c, (struct mu_view){in.data, in.len}, patience, &out, NULL);
 		if (code) {
 			atomic_fetch_add(&failed, 1);
 			continue;
@@ -121,7 +122,7 @@ int main(void)
 		struct wire_server *s = NULL;
 		struct mu_err err = {0};
 		unsigned long before = atomic_load(&answered);
-		if (wire_server_open(urls, 2, i % 2 ? 4 : 64, view("busy"), on_request, NULL, &s, &err))
+		if (wire_server_open(urls, 2, server_secret(), i % 2 ? 4 : 64, view("busy"), on_request, NULL, &s, &err))
 			fprintf(stderr, "%s\n", err.text);
 		CHECK(s != NULL);
 		for (int k = 0; k < 2000 && atomic_load(&answered) < before + 200; k++) {
