@@ -127,7 +127,7 @@ def bench_page_views(bench):
             for color in ("state", "team", "use"):
                 time_view(bench, b, "map of %d nodes by %s" % (nodes, color), "/nodes?color=" + color, ".gpu-map")
             running = site.commands.lines("squeue", "-h", "-tR", "-w", "v1", "-o", "%i")[0]
-            for view, selector in (("attention", "#attention > *"), ("jobs", "#active .progress"), ("queue", "#jobs td"),
+            for view, selector in (("attention", "#faults .tiles"), ("jobs", "#active .progress"), ("queue", "#jobs td"),
                                    ("timeline", ".tiles"), ("node/v1", "#node-gpus"), ("job/" + running, ".facts"),
                                    ("array/" + array, "#ended td"), ("usage", ".tiles"), ("shares", "#shares td"), ("audit", "#acts td"),
                                    ("search/team1", "#results td")):

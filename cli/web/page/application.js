@@ -51,9 +51,9 @@ class Application {
     this.loaded = { usec: 0, msec: 0 };
     /** Why the view is behind the cluster, or "". */
     this.viewProblem = "";
-    /** Counts the returns of the confirmation, so that a load knows whether it has met an outage. */
+    /** As in the connection, so that a load knows whether it has met an outage. */
     this.recoveries = 0;
-    this.wasUnconfirmed = false;
+    this.lastLoadMsec = 0;
     this.timer = 0;
   }
 
@@ -76,13 +76,11 @@ class Application {
 
   /** After an outage, the view counts as confirmed only once it has been loaded again. */
   followConnection() {
-    const isUnconfirmed = this.connection.state === "unconfirmed";
-    if (this.wasUnconfirmed && !isUnconfirmed) {
-      this.recoveries++;
+    if (this.recoveries !== this.connection.recoveries) {
+      this.recoveries = this.connection.recoveries;
       this.viewProblem = "The cluster answers again, and this view is being loaded.";
       this.refresh(true);
     }
-    this.wasUnconfirmed = isUnconfirmed;
     this.showStatus();
   }
 
@@ -110,7 +108,10 @@ class Application {
       return;
     }
     this.main.setAttribute("aria-busy", "false");
-    const idleMsec = this.needsRetry ? 0 : IDLE_FACTOR * (performance.now() - began);
+    // One slow load may have waited for a controller, so it takes two to slow the refresh.
+    const tookMsec = performance.now() - began;
+    const idleMsec = this.needsRetry ? 0 : IDLE_FACTOR * Math.min(tookMsec, this.lastLoadMsec);
+    this.lastLoadMsec = tookMsec;
     this.timer = window.setTimeout(() => this.refresh(true), Math.max(POLL_MSEC, idleMsec));
   }
 

@@ -18,6 +18,9 @@ export class Connection {
     this.cause = "";
     /** @type {ControllersReply | null} The last one that was confirmed. */
     this.reply = null;
+    /** Counts the ends of outages. A check that was only slow is none. */
+    this.recoveries = 0;
+    this.hasFailed = false;
     this.lapseTimer = 0;
     this.checkTimer = 0;
     this.isChecking = false;
@@ -50,6 +53,9 @@ export class Connection {
     /** @type {ControllersReply | Error} */
     const reply = await get("controllers").catch((error) => error);
     this.isChecking = false;
+    const hasFailed = reply instanceof Error || !reply.confirmed;
+    if (this.hasFailed && !hasFailed) this.recoveries++;
+    this.hasFailed = hasFailed;
     if (reply instanceof Error) {
       this.lose(reply.message);
     } else if (!reply.confirmed) {

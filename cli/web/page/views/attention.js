@@ -40,8 +40,8 @@ export function attentionView() {
   const controllers = h("div", { class: "view" });
   const evidence = h("div", { id: "suspects" });
   const faults = h("div", { id: "faults", class: "view" });
-  /** @type {Suspect[]} */
-  let suspects = [];
+  /** @type {{queue: QueueReply, suspects: Suspect[]} | null} */
+  let slow = null;
   const loadInterruptions = cached((moment) => get("interruptions", selectedPeriod(field, moment)), SLOW_REFRESH_MSEC);
   return {
     title: "Needs attention",
@@ -50,21 +50,24 @@ export function attentionView() {
     async load(moment, params) {
       const { at } = moment;
       filters.show();
-      /** @type {[ControllersReply, NodesReply | null, QueueReply]} */
-      const [reply, nodes, queue] = await Promise.all([
-        get("controllers", { at }), getIfAllowed("nodes", { at, all: "true", problems: "true" }),
-        get("queue", { at, sort: "-idle", limit: IDLE_JOBS_MAX }),
-      ]);
+      // The jobs and the suspects take longest on a large cluster, so the rest is drawn before them.
+      if (!moment.isPoll) slow = null;
+      /** @type {[ControllersReply, NodesReply | null]} */
+      const [reply, nodes] = await Promise.all([get("controllers", { at }), getIfAllowed("nodes", { at, all: "true", problems: "true" })]);
       const draw = () => {
-        const concerns = [...(at ? [] : controllerConcerns(reply)), ...nodeConcerns(nodes ? nodes.nodes : [], suspects), ...jobConcerns(queue)];
+        const concerns = [
+          ...(at ? [] : controllerConcerns(reply)), ...nodeConcerns(nodes ? nodes.nodes : [], slow ? slow.suspects : []),
+          ...(slow ? jobConcerns(slow.queue) : []),
+        ];
         update(title, heading("Needs attention",
-          concerns.length > 0 && `${count(concerns.length)} in all${at ? ` at ${dateTime(moment.usec)}` : ""}, the worst first`));
-        update(list, concernList(concerns, Number(params.get("offset"))));
+          slow && concerns.length > 0 && `${count(concerns.length)} in all${at ? ` at ${dateTime(moment.usec)}` : ""}, the worst first`));
+        update(list, (slow || concerns.length > 0) && concernList(concerns, Number(params.get("offset"))),
+          !slow && h("p", { class: "muted" }, "Checking the jobs…"));
       };
       draw();
       update(controllers, controllerCard(reply));
-      const found = await loadSuspects(moment, SLOW_REFRESH_MSEC);
-      suspects = found.suspects;
+      const [queue, found] = await Promise.all([get("queue", { at, sort: "-idle", limit: IDLE_JOBS_MAX }), loadSuspects(moment, SLOW_REFRESH_MSEC)]);
+      slow = { queue, suspects: found.suspects };
       draw();
       update(evidence, suspectsCard(found));
       update(faults, faultCards(await loadInterruptions(moment)));
