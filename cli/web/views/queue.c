@@ -450,7 +450,7 @@ int view_holders(struct web_request *r)
 		json_object_end(&j);
 	}
 	json_array_end(&j);
-	struct view_gpu_use use = view_gpu_use_of_jobs(r, ids, count);
+	struct view_gpu_use use = view_gpu_use_of_jobs(r, ids, web_query_flag(r, "without_use") ? 0 : count);
 
 	view_json_messages(&j, "gpu_use", (void **)use.item, use.count);
 	return 0;

@@ -84,6 +84,11 @@ static const struct web_param nodes_params[] = {
     {0},
 };
 
+static const struct web_param holders_params[] = {
+    {"without_use", WEB_FLAG, NULL, "Leave gpu_use empty, which saves a request for every 1000 jobs"},
+    {0},
+};
+
 static const struct web_param chart_params[] = {
     {"from", WEB_TIME, NULL, from_help},
     {"to", WEB_TIME, NULL, to_help},
@@ -174,7 +179,7 @@ const struct web_route web_view_routes[] = {
     {"GET", "/muster/v1/nodes", "muster_v1_get_nodes", "One page of the nodes",
      .reply_schema = "view_nodes_reply", .params = nodes_params, .flags = WEB_AT, .handle = view_nodes},
     {"GET", "/muster/v1/holders", "muster_v1_get_holders", "The running jobs, with their nodes and GPUs",
-     .reply_schema = "view_holders_reply", .flags = WEB_AT, .handle = view_holders},
+     .reply_schema = "view_holders_reply", .params = holders_params, .flags = WEB_AT, .handle = view_holders},
     {"GET", "/muster/v1/node/{node_name}", "muster_v1_get_node", "A node and its changes of state",
      .reply_schema = "view_node_reply", .params = node_params, .flags = WEB_AT, .missing = MU_ENODENAME,
      .handle = view_node},

@@ -50,7 +50,7 @@ const modeOf = (params) => Object.keys(MODES).find((mode) => mode === params.get
  * @returns {Promise<{all: NodesReply | null, holders: HoldersReply | null, quotas: Quota[]}>}
  */
 export async function loadMap(at, filters, params) {
-  const loadHolders = () => getIfAllowed("holders", { at });
+  const loadHolders = () => getIfAllowed("holders", { at, without_use: String(["team", "home"].includes(modeOf(params))) });
   const [all, holders] = await Promise.all([getIfAllowed("nodes", { at, ...filters, all: "true" }), modeOf(params) === "state" ? null : loadHolders()]);
   const isSmall = all && all.total <= LABELLED_NODES_MAX && all.nodes.some((/** @type {NodeReply["node"]} */ node) => node.gpus);
   const homes = modeOf(params) === "home" ? await getIfAllowed("quotas", { at }) : null;
