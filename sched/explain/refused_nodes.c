@@ -335,7 +335,7 @@ static void add_other_jobs(struct survey *s)
 	if (!count && s->resv && s->resv->part_count && !o->run->order)
 		add_small_reservation(s);
 	else if (s->refusal->outcome != SCH_DEFERS)
-		sch__add_rivals(o, &s->nodes);
+		sch__add_rivals(o, &s->nodes, holders);
 	if (count && s->request->need.switches &&
 	    !sch__fits_beside_running(s->refusal, &s->request->need, &s->nodes)) {
 		Mu__Obstacle *row = sch__obstacle_add(o, OBSTACLE(SWITCHES), REASON_Resources, false);

@@ -12,14 +12,17 @@
 struct search {
 	struct sch_obstacles *o;
 	const struct mu_bits *nodes;
-	struct mu_map removed; /* the candidates that have not proved harmless, by ID */
-	struct mu_map proven;  /* of those */
+	struct mu_map removed;		   /* the candidates that have not proved harmless, by ID */
+	struct mu_map proven;		   /* of those */
+	struct mu_map holders, later_jobs; /* that every trial does without */
 };
 
 static void search_done(struct search *s)
 {
 	mu_map_clear(&s->removed);
 	mu_map_clear(&s->proven);
+	mu_map_clear(&s->holders);
+	mu_map_clear(&s->later_jobs);
 }
 
 static Mu__QueueOrder *order_against(const struct sch_obstacles *o, const struct sch_job *other)
@@ -77,13 +80,26 @@ static void find_candidates(const struct search *s, struct mu_map *ret)
 		(void)sch__sort_rivals(&now, is_queued_for_nodes, s, ret);
 }
 
+static void add_all(struct mu_map *to, const struct mu_map *jobs)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+
+	for (struct sch_job *job; (job = mu_map_seek(jobs, key, len, key != NULL, &key, &len));)
+		mu_map_put_u64(to, job->id, job);
+}
+
 /* When the job starts without the removed jobs; 0 if not by UNTIL_USEC, and -1 if that is too much work. */
 static int64_t start_without(const struct search *s, int64_t until_usec)
 {
+	MU_CLEANUP(mu_map_clear) struct mu_map held = {0};
 	const struct sch_obstacles *o = s->o;
+
+	add_all(&held, &s->removed);
+	add_all(&held, &s->later_jobs);
+	struct sch_trial_removal removal = {.pending_jobs = &held, .running_jobs = &s->holders};
 	MU_CLEANUP(sch__trial_done)
-	struct sch_trial trial = sch__trial_without(o->st, sch__job_task(o->job, o->question->task),
-						    &(struct sch_trial_removal){.pending_jobs = &s->removed},
+	struct sch_trial trial = sch__trial_without(o->st, sch__job_task(o->job, o->question->task), &removal,
 						    until_usec, o->trial_steps, o->arena);
 
 	if (!trial.is_known)
@@ -113,19 +129,53 @@ static bool put_back_harmless(struct search *s, const struct mu_map *in_order, i
 	return true;
 }
 
-/* Leaves in the removed jobs those that delay the job. False if the trials are too much work. */
-static bool try_candidates(struct search *s, const struct mu_map *in_order)
+/* Leaves in the removed jobs those without which the job starts before START_USEC, or at all if that is 0. False if the
+ * trials are too much work. */
+static bool try_against(struct search *s, const struct mu_map *in_order, int64_t start_usec)
 {
-	const struct sch_forecast_run *run = s->o->run;
+	bool starts_now = start_usec && start_usec <= s->o->st->cluster->now_usec;
 
-	if (run->is_rough)
-		return false;
-	bool starts_now = run->order && run->plan.start_usec <= s->o->st->cluster->now_usec;
-	int64_t usec = starts_now ? 0 : start_without(s, run->order ? run->plan.start_usec - 1 : 0);
+	add_all(&s->removed, in_order);
+	int64_t usec = starts_now ? 0 : start_without(s, start_usec ? start_usec - 1 : 0);
 
 	if (!usec)
 		mu_map_clear(&s->removed);
 	return usec > 0 ? put_back_harmless(s, in_order, usec) : !usec;
+}
+
+/* From now on, trials do without HOLDERS, which may be NULL, and without the jobs that were to start later. */
+static void remove_masking_jobs(struct search *s, const Mu__Obstacle *holders)
+{
+	const struct sch_obstacles *o = s->o;
+	uint64_t id = 0;
+
+	for (size_t i = 0; holders && i < holders->n_job; i++)
+		mu_map_put_u64(&s->holders, holders->job[i]->job, sch__job(o->st, holders->job[i]->job));
+	for (struct sch_job *other; (other = sch__job_from(o->st, id + 1, &id));) {
+		uint32_t order = sch__forecast_run(o->question->forecast, other, NULL)->order;
+
+		if (other->state == JOB_PENDING && !other->het_count && other->id != o->job->id &&
+		    (!order || order > o->run->order))
+			mu_map_put_u64(&s->later_jobs, other->id, other);
+	}
+}
+
+/* Leaves in the removed jobs those that delay the job. False if the trials are too much work. */
+static bool try_candidates(struct search *s, const struct mu_map *in_order, const Mu__Obstacle *holders)
+{
+	const struct sch_forecast_run *run = s->o->run;
+	int64_t start_usec = run->order ? run->plan.start_usec : 0;
+
+	if (run->is_rough || !try_against(s, in_order, start_usec))
+		return false;
+	bool is_explained = s->removed.count || (holders && holders->until_usec >= start_usec);
+
+	if (is_explained || !run->order || !sch__is_about_nodes(run->last_reason))
+		return true;
+	remove_masking_jobs(s, holders);
+	int64_t usec = start_without(s, start_usec);
+
+	return usec < 0 || try_against(s, in_order, usec ? usec : start_usec);
 }
 
 static void describe_rivals(struct sch_obstacles *o, struct sch_job_list list)
@@ -156,7 +206,7 @@ static bool is_named(const struct search *s, const struct sch_job *other)
 	       order_against(s->o, other)->factor != MU__ORDER_FACTOR__ORDER_FITS_SOONER;
 }
 
-void sch__add_rivals(struct sch_obstacles *o, const struct mu_bits *nodes)
+void sch__add_rivals(struct sch_obstacles *o, const struct mu_bits *nodes, const Mu__Obstacle *holders)
 {
 	MU_CLEANUP(search_done) struct search s = {.o = o, .nodes = nodes};
 	MU_CLEANUP(mu_map_clear) struct mu_map in_order = {0};
@@ -165,13 +215,10 @@ void sch__add_rivals(struct sch_obstacles *o, const struct mu_bits *nodes)
 	size_t len = 0;
 
 	find_candidates(&s, &in_order);
-	for (struct sch_job *other; (other = mu_map_seek(&in_order, key, len, key != NULL, &key, &len));)
-		mu_map_put_u64(&s.removed, other->id, other);
+	add_all(&s.removed, &in_order);
 	/* An answer without a forecast says only who is ahead in the queue. */
-	bool is_cut = in_order.count && o->run->was_pending && !try_candidates(&s, &in_order);
+	bool is_cut = in_order.count && o->run->was_pending && !try_candidates(&s, &in_order, holders);
 
-	key = NULL;
-	len = 0;
 	for (struct sch_job *other; (other = mu_map_seek(&in_order, key, len, key != NULL, &key, &len));)
 		if (is_named(&s, other))
 			sch__job_list_append(&list, other, o->arena);

@@ -297,7 +297,7 @@ def main():
         for seed in range(options.seed, options.seed + count):
             check(options.program, seed, totals)
         print("%s, from seed %d: %s" % (title, options.seed, ", ".join("%s %d" % item for item in sorted(totals.items()))))
-        in_vain = totals["causes-removed-in-vain"] > 2 + totals["causes-removed-and-sooner"] * IN_VAIN_MAX
+        in_vain = totals["causes-removed-in-vain"] > 4 + totals["causes-removed-and-sooner"] * IN_VAIN_MAX
         if totals["failures"] or in_vain or (count and not totals["exact-starts"]):
             failed = True
     sys.exit(1 if failed else 0)

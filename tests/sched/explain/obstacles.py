@@ -78,7 +78,10 @@ def workload(seed):
 def packed_workload(seed):
     """Like workload(), but only jobs are in the way: of a heterogeneous job, of an array, in blocks or under the responsive policy."""
     r = random.Random(seed)
-    kind = r.choice(["components", "array", "blocks", "responsive"])
+    kind = r.choice(["components", "array", "blocks", "responsive", "idle node"])
+    if kind == "idle node":  # Only a pending job is in its way, which the other workloads rarely produce.
+        return ["nodes 4 cpus=4", "submit user=bob -wn1 -c4 -t40", "submit user=bob -N4 -c4 -t10",
+                "submit user=alice -wn%d -t90" % r.randint(2, 4), "decide"], 3
     lines = ["nodes 4 cpus=4 gpu=4 mem=4000"] + {
         "blocks": ["config TopologyPlugin=topology/block BlockSizes=2", "switch b1 Nodes=n[1-2]", "switch b2 Nodes=n[3-4]"],
         "responsive": ["config MusterSchedulerPolicy=responsive"]}.get(kind, [])

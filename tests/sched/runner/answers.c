@@ -204,10 +204,21 @@ static void act(struct story *s, const char *verb, const char *subject, const ch
 	(void)story_run_words(s, word, 4);
 }
 
+/* The ID of an array would name all its tasks, of which the explained job may be one. */
+static void act_on_record(struct story *s, const char *verb, uint32_t id)
+{
+	const struct sch_job *job = sch__job(s->h.st, id);
+	const char *tasks = job ? sch__tasks_to_change(job, &s->arena) : NULL;
+
+	act(s, verb,
+	    tasks ? mu_arena_printf(&s->arena, "%u_[%s]", id, tasks) : mu_arena_printf(&s->arena, "%u", id),
+	    "user=root");
+}
+
 static void cancel_all(struct story *s, Mu__WaitJob *const *jobs, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		act(s, "cancel", mu_arena_printf(&s->arena, "%u", jobs[i]->job), "user=root");
+		act_on_record(s, "cancel", jobs[i]->job);
 }
 
 /* False if the answer does not name all of O, or it takes a change of the configuration. */
@@ -255,7 +266,7 @@ static void hold_later_jobs(struct story *s, const struct answer *answer)
 		uint32_t order = sch__forecast_run(answer->forecast, job, NULL)->order;
 
 		if (job->state == JOB_PENDING && !job->het_count && (!order || order > own_order))
-			act(s, "hold", mu_arena_printf(&s->arena, "%u", job->id), "user=root");
+			act_on_record(s, "hold", job->id);
 	}
 }
 
@@ -285,7 +296,15 @@ static bool remove_causes(struct story *s, const void *arg)
 struct claim {
 	const struct answer *answer;
 	const Mu__Obstacle *obstacle;
+	bool
+	    is_masked; /* both starts are those without the running jobs before the obstacle, and without later jobs */
+	const Mu__Obstacle *holders;
 };
+
+static struct sch_forecast *new_forecast(const struct story *s)
+{
+	return sch_forecast_new(s->h.st, &(struct sch_forecast_options){0}, &(int64_t){SCH_FORECAST_STEPS});
+}
 
 /* Whether the job starts before its expected start once the obstacle is removed. */
 static bool starts_in_time(struct story *s, const void *arg)
@@ -293,13 +312,24 @@ static bool starts_in_time(struct story *s, const void *arg)
 	const struct claim *claim = arg;
 	const Mu__Obstacle *o = claim->obstacle;
 	uint32_t id = claim->answer->why.wait->job;
+	int64_t start_usec = claim->answer->start_usec;
 	size_t first = s->h.count;
 
+	if (claim->is_masked) {
+		hold_later_jobs(s, claim->answer);
+		if (claim->holders)
+			cancel_all(s, claim->holders->job, claim->holders->n_job);
+		struct sch_forecast *forecast = new_forecast(s);
+		int64_t usec = sch_forecast_start(forecast, id, NULL).usec;
+
+		sch_forecast_free(forecast);
+		start_usec = usec ? MIN(usec, start_usec) : start_usec;
+	}
 	if (!o->n_job)
 		(void)remove_obstacle(s, id, o);
 	for (size_t i = 0; i < o->n_job; i++)
-		act(s, "hold", mu_arena_printf(&s->arena, "%u", o->job[i]->job), "user=root");
-	return elapse_until(s, claim->answer->start_usec - SECOND) && real_start(s, first, id);
+		act_on_record(s, "hold", o->job[i]->job);
+	return elapse_until(s, start_usec - SECOND) && real_start(s, first, id);
 }
 
 /* The job starts sooner without the jobs that are named as ahead of it, and with the drained GPUs that are named. */
@@ -316,7 +346,12 @@ static bool check_claims(struct story *s, const struct answer *answer)
 
 		if (!is_queue && !(o->kind == MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN && o->resource))
 			continue;
-		if (!branch(s, starts_in_time, &(struct claim){answer, o}))
+		struct claim masked = {.answer = answer, .obstacle = o, .is_masked = true};
+
+		if (i && wait->obstacle[i - 1]->kind == MU__OBSTACLE_KIND__OBSTACLE_RESOURCES)
+			masked.holders = wait->obstacle[i - 1];
+		if (!branch(s, starts_in_time, &(struct claim){.answer = answer, .obstacle = o}) &&
+		    !(is_queue && branch(s, starts_in_time, &masked)))
 			return report(s, answer,
 				      is_queue ? "without the jobs ahead, it starts no sooner"
 					       : "with the drained GPUs, it starts no sooner");
@@ -382,11 +417,6 @@ static uint32_t first_task(const Mu__JobRow *job)
 	mu_runs_free(&runs);
 	mu_tasks_free(&tasks);
 	return index;
-}
-
-static struct sch_forecast *new_forecast(const struct story *s)
-{
-	return sch_forecast_new(s->h.st, &(struct sch_forecast_options){0}, &(int64_t){SCH_FORECAST_STEPS});
 }
 
 static Mu__WaitRow *explain(struct story *s, const struct sch_forecast *forecast, uint32_t id)
