@@ -75,7 +75,7 @@ static void check_transfer(struct end *from, struct end *to)
 
 	randombytes_buf(bytes, sizeof bytes);
 	cr_assert_eq(
-	    channel_send(from->channel, (struct mu_view){bytes, sizeof bytes}, &from->out, &from->err), 0);
+	    channel_encrypt(from->channel, (struct mu_view){bytes, sizeof bytes}, &from->out, &from->err), 0);
 	cr_assert_null(memmem(from->out.data, from->out.len, bytes, 32));
 	deliver(from, to);
 	cr_assert_eq(to->text.len, sizeof bytes, "%s", to->err.text);
@@ -126,8 +126,8 @@ Test(channel, altered_bytes_end_it)
 	for (int previous = 0; previous < 2; previous++) {
 		connect_ends(previous, true, 1);
 		cr_assert_eq(channel_admit(client.channel, &client.out, &client.err), 0);
-		cr_assert_eq(channel_send(client.channel, (struct mu_view){(const uint8_t *)"entry", 5},
-					  &client.out, &client.err),
+		cr_assert_eq(channel_encrypt(client.channel, (struct mu_view){(const uint8_t *)"entry", 5},
+					     &client.out, &client.err),
 			     0);
 		client.out.data[client.out.len - 1] ^= 1;
 		deliver(&client, &server);
