@@ -21,6 +21,7 @@ void doctor_check_services(struct doctor *d)
 	struct cli_services all = {0};
 	size_t troubled = 0;
 
+	d->cli->age_told = true; /* The check of the quorum reports that. */
 	if (!d->active || cli_services_fetch(d->cli, NULL, &all, &(struct mu_err){0}) || !all.count)
 		return;
 	for (const struct cli_service *s = all.service; s < all.service + all.count; s++) {
