@@ -19,6 +19,14 @@ STATES = {"PENDING": "pending", "COMPLETED": "completed", "CANCELLED": "cancelle
           "COMPLETING": "running"}
 
 
+def single_jobs(name):
+    """12_[1-5:2,6%2] gives 12_1, 12_3, 12_5 and 12_6."""
+    array, _, tasks = name.partition("_[")
+    ranges = re.findall(r"(\d+)(?:-(\d+))?(?::(\d+))?", tasks.partition("%")[0])
+    return ["%s_%d" % (array, task) for first, last, step in ranges
+            for task in range(int(first), int(last or first) + 1, int(step or 1))] or [name]
+
+
 class History:
     """Each step may be refused, because the job or node that it has drawn can change meanwhile."""
 
@@ -168,9 +176,9 @@ class Views:
             expected = {(node["name"], node["outage"], None) for node in nodes if node["outage"]}
             expected |= {(node["name"], "drained", drain["index"]) for node in nodes if not node["outage"] for drain in node["gpu_drains"]}
             equal(drawn, expected, "the timeline's outages at " + at)
-        runs = self.rows("sacct", "-anPXD", "-S", "now-1hour", "-o", "NodeList,AllocTRES")
-        equal(sum(map(len, uses.values())), sum(int(match[1]) for _, tres in runs if (match := re.search(r"gres/gpu=(\d+)", tres))),
-              "the GPUs of all runs")
+        runs = self.rows("sacct", "-anPXD", "-S", "now-1hour", "-o", "AllocTRES,JobID,State,Start,End,NodeList")
+        equal(sum(map(len, uses.values())), sum(int(match[1]) for tres, *_ in runs if (match := re.search(r"gres/gpu=(\d+)", tres))),
+              "the GPUs of the runs %s in %s" % (runs, [span["job"]["id"] for span in spans if span["kind"] == "job"]))
 
     def check_usage(self, start, end):
         usage = self.get("usage", "from=%d&to=%d&series=%d,%d,%d" % (start, end, start, (start + end) // 2, end))
@@ -193,12 +201,14 @@ class Views:
 
     def check_ended(self, period):
         at = self.moment()
-        jobs = self.rows("sacct", "-anPX", "-S", "now-1hour", "-o", "JobID,State,Account")
+        # Without -j, sacct leaves out a job that was cancelled while it was held.
+        jobs = self.rows("sacct", "-anPX", "--array", "-j", ",".join(map(str, range(1, 200))), "-o", "JobID,State")
         rows = self.get("ended", "all_users&failures_first&" + period)["jobs"]
-        equal(sorted(row["state"] for row in rows), sorted(state.split()[0] for _, state, _ in jobs), "the states of the ended jobs")
+        shown, listed = [(job, row["state"]) for row in rows for job in single_jobs(row["id"])], [(job, s.split()[0]) for job, s in jobs]
+        equal((len(shown), set(shown) ^ set(listed)), (len(listed), set()), "the ended jobs, and those that differ from sacct's")
         failed = [row["state"] not in STATES for row in rows]
         equal(failed, sorted(failed, reverse=True), "which of the ended jobs have failed, in order")
-        equal(self.get("ended", "all_users&search=lab&" + period)["total"], len(jobs), "the jobs below a parent account")
+        equal(self.get("ended", "all_users&search=lab&" + period)["total"], len(rows), "the jobs below a parent account")
         for row in self.get("ended", "all_users&group&" + period)["jobs"]:
             if "group" in row and "service" not in row:
                 self.check_group(row, at)
@@ -223,7 +233,7 @@ def test_view_figures(t):
     for line in ("add account lab", "add account %s parent=lab" % ",".join(TEAMS), "add user %s account=%s" % (USER, ",".join(TEAMS))):
         c.run("sacctmgr", "-i", *line.split()).ok()
     c.run("scontrol", "update", "PartitionName=debug", "AllowServices=YES").ok()
-    views, start = Views(c), int(time.time())
+    views, start = Views(c), int(time.time()) - 1  # As in sacct, a period leaves out a run that ends in its first second.
     moments = [views.moment() for _ in History(c, t.draw).play()]
     c.run("scancel", "-u", USER).ok()
     wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
