@@ -198,21 +198,26 @@ static bool has_turn_in(const struct sch_cycle *c, const struct sch_job *job, co
 struct round {
 	struct sch_cycle *c;
 	enum sch_standing_kind kind;
-	struct sch_class_walk *walk; /* by queue */
-	uint64_t version;	     /* changes when the classes wake */
-	size_t replicas_served;	     /* of sch__missing_replicas */
+	struct sch_class_walk *walk;  /* by queue */
+	uint64_t version;	      /* changes when the classes wake */
+	size_t replicas_served;	      /* of sch__missing_replicas */
+	struct mu_bits with_new_jobs; /* leaves, by index */
 };
 
 /* Whether JOB, and so its whole class, can have the standing of ROUND in Q. */
 static bool takes_part(const struct round *round, const struct sch_queue *q, const struct sch_job *job)
 {
 	struct sch_cycle *c = round->c;
+	const struct sch_quota_holder *leaf = sch__ledger_leaf(c->ledger, job);
 
+	/* A new job can change who waits for its own account's homes, and the shares of all accounts. */
+	if (c->settled && !c->ledger->has_shares && !mu_bits_test(&round->with_new_jobs, leaf->index))
+		return false;
 	if (sch__rare(job)->resv_want || !has_turn_in(c, job, q->part))
 		return false;
 	if (round->kind == SCH_IN_PLACE_OF_LOWER && job->shape->part_count == 1)
 		return sch__has_lower_jobs(c, job, q->part);
-	return may_have_standing(c->ledger, sch__ledger_leaf(c->ledger, job), round->kind);
+	return may_have_standing(c->ledger, leaf, round->kind);
 }
 
 static bool family_gets_nothing(const struct round *round, const struct sch_queue *q,
@@ -267,6 +272,8 @@ static void round_open(struct round *round)
 	struct sch_cycle *c = round->c;
 
 	round->walk = mu_arena_alloc(c->arena, (c->queue_count + 1) * sizeof(*round->walk));
+	for (size_t i = 0; i < c->new_classes.count; i++)
+		mu_bits_set(&round->with_new_jobs, sch__ledger_leaf(c->ledger, c->new_classes.v[i])->index);
 	for (uint32_t i = 0; i < c->queue_count; i++) {
 		const struct sch_part *part = c->queue[i].part;
 
@@ -288,6 +295,7 @@ static void round_done(struct round *round)
 {
 	for (uint32_t i = 0; i < round->c->queue_count; i++)
 		sch__walk_done(&round->walk[i]);
+	mu_bits_free(&round->with_new_jobs);
 }
 
 static struct sch_rank rank_of_head(const struct round *round, uint32_t queue)
@@ -332,6 +340,7 @@ static bool take_turn(struct round *round, uint32_t queue)
 	struct sch_rank rank = rank_of_head(round, queue);
 	uint64_t budgeted = c->steps++ - c->setup, freed = c->freed.limits;
 	size_t bytes = c->decision.bytes;
+	bool was_settled = c->settled;
 
 	if (!takes_part(round, q, walk->head)) {
 		sch__walk_skip_class(walk);
@@ -349,7 +358,7 @@ static bool take_turn(struct round *round, uint32_t queue)
 	}
 	if (c->decision.bytes == bytes) /* The next slice would do that again. */
 		c->setup = c->steps - budgeted;
-	if (c->freed.limits != freed)
+	if (c->freed.limits != freed || c->settled != was_settled)
 		wake_behind(round, rank);
 	return true;
 }
