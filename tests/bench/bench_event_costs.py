@@ -113,9 +113,9 @@ def bench_site_growth(bench: benchlib.Bench) -> None:
 
 
 def bench_huge_site(bench: benchlib.Bench) -> None:
-    """A full site with as many nodes as a configuration can have."""
-    nodes, pending = bench.sized((32, 100), (1024, 10000), (65536, 1000000))
-    figures = whole_cycles("end", nodes, pending, "brief", *FULL_SITE, limit_sec=LIMIT_SEC)
+    """A site with as many nodes as a configuration can have."""
+    nodes, pending = bench.sized((32, 100), (1024, 10000), (100000, 1000000))
+    figures = whole_cycles("end", nodes, pending, "brief", limit_sec=LIMIT_SEC)
     bench.row(f"filling {nodes} nodes and a queue of {pending}", figures["fill_seconds"], "s", running=int(figures["running"]))
     bench.row("a job's end", figures["ms_median"], "ms", worst=figures["ms_max"], longest_slice_ms=figures["longest_slice_ms"])
     bench.row("peak memory", figures["peak_mib"], "MiB")
