@@ -65,7 +65,7 @@ if with_controller
       'previous/peer_channel.c', 'raft/channel.c', 'raft/peer_identity.c',
       'raft/guard_election.c', 'raft/guard_read.c', 'raft/guard_state.c', 'raft/replica_read.c',
       'raft/guard_log.c', 'raft/guard_repair.c', 'raft/log_create.c', 'raft/log_scan.c',
-      'raft/replica_peers.c', 'raft/rpc.c', 'raft/transport.c',
+      'raft/replica_peers.c', 'raft/rpc.c', 'raft/stranger_limit.c', 'raft/transport.c',
     ),
     dependencies: [entry_dep, wire_dep, raft_dep, uv_dep, sodium_dep], include_directories: root_inc)
   replica_dep = declare_dependency(link_with: replica_lib, dependencies: [entry_dep, wire_dep, raft_dep, uv_dep, sodium_dep],

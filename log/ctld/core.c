@@ -459,7 +459,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_triggers_housekeeping(c);
 	ctl_upgrade_housekeeping(c);
 	previous_window_housekeeping(c);
-	previous_senders_housekeeping();
+	previous_senders_housekeeping(previous_window_awaited(c));
 	ctl_filter_pool_housekeeping(c);
 	if (c->waiting)
 		ctl_req_retry_waiting(c);

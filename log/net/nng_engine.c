@@ -15,8 +15,9 @@
 struct nng_engine_config {
 	nng_tls_config *option; /* which contains this structure */
 	struct tls *tls;	/* NULL in the default configuration that nng gives to each dialer */
-	atomic_bool is_used, is_established;
-	atomic_int fd; /* -1 until it is known */
+	atomic_bool is_used, is_established, has_failed;
+	struct mu_err failure; /* written once, before has_failed is set */
+	atomic_int fd;	       /* -1 until it is known */
 	nng_msg *_Atomic announced;
 };
 
@@ -55,8 +56,12 @@ static int flush(nng_tls_engine_conn *c)
 
 static int take(nng_tls_engine_conn *c, struct mu_view received)
 {
-	if (tls_receive(c->config->tls, received, &c->text, &c->out, NULL))
+	if (atomic_load(&c->config->has_failed))
 		return NNG_ECRYPTO;
+	if (tls_receive(c->config->tls, received, &c->text, &c->out, &c->config->failure)) {
+		atomic_store(&c->config->has_failed, true);
+		return NNG_ECRYPTO;
+	}
 	int rv = flush(c);
 
 	return rv == NNG_EAGAIN ? 0 : rv;
@@ -244,6 +249,11 @@ nng_tls_config *nng_engine_config_option(const struct nng_engine_config *config)
 const struct tls_channel *nng_engine_config_channel(const struct nng_engine_config *config)
 {
 	return atomic_load(&config->is_established) ? tls_channel(config->tls) : NULL;
+}
+
+const char *nng_engine_config_failure(const struct nng_engine_config *config)
+{
+	return atomic_load(&config->has_failed) ? config->failure.text : NULL;
 }
 
 void nng_engine_config_watch(struct nng_engine_config *config, int fd)

@@ -22,6 +22,8 @@ int nng_engine_config_new(const uint8_t *secret, struct nng_engine_config **ret,
 nng_tls_config *nng_engine_config_option(const struct nng_engine_config *config);
 /* NULL until the handshake has finished. */
 const struct tls_channel *nng_engine_config_channel(const struct nng_engine_config *config);
+/* Why TLS has failed, or NULL. nng does not report that of a dial. */
+const char *nng_engine_config_failure(const struct nng_engine_config *config);
 /* Tells the engine the descriptor of the connection. nng 1.5.2 forgets an error that comes between two receives, and the
  * second then waits for ever. But it shuts the socket down, and the engine looks for that. Any thread. */
 void nng_engine_config_watch(struct nng_engine_config *config, int fd);

@@ -344,9 +344,12 @@ static int dial(struct req_client *c, const char *url, const struct sockaddr_sto
 		rv = nng_dialer_start(dialer, NNG_FLAG_NONBLOCK);
 	if (rv)
 		return mu_fail(err, MU_ECONNECT, "cannot connect to %s: %s", address, nng_strerror(rv));
-	if (!wait_for_dial(c))
-		return mu_fail(err, MU_ETIMEOUT, "%s is not responding", address);
-	return 0;
+	if (wait_for_dial(c))
+		return 0;
+	if (c->tls && nng_engine_config_failure(c->tls))
+		return mu_fail(err, MU_EPROTO, "connection to %s: %s", address,
+			       nng_engine_config_failure(c->tls));
+	return mu_fail(err, MU_ETIMEOUT, "%s is not responding", address);
 }
 
 static int connect_current(struct req_client *c, int connect_msec, const uint8_t *secret, struct mu_err *err)

@@ -10,8 +10,11 @@
 #include "log/net/tls_library.h"
 #include "proto/base/alloc.h"
 
-/* All messages of one handshake together. Ours take under 1 KiB. */
-enum { HANDSHAKE_BYTES_MAX = 16384 };
+enum {
+	RECORD_OVERHEAD_BYTES = 22,
+	/* GnuTLS would collect a handshake message of up to 16 MiB, also after the handshake. Ours take under 1 KiB. */
+	BYTES_WITHOUT_TEXT_MAX = TLS_RECORD_BYTES + 8192
+};
 
 static const char algorithms[] = "NONE:+VERS-TLS1.3:+AES-256-GCM:+CHACHA20-POLY1305:+AEAD:+GROUP-X25519:"
 				 "+SIGN-EDDSA-ED25519:+CTYPE-SRV-RAWPK:+CTYPE-CLI-RAWPK";
@@ -41,6 +44,8 @@ struct tls {
 	struct settings own; /* of a client; a server's connections share theirs */
 	bool needs_peer_key, is_established, has_failed;
 	struct tls_channel channel;
+	size_t
+	    bytes_without_text; /* that GnuTLS has read: of handshake messages, and of an incomplete record */
 	/* During a call: what GnuTLS has yet to read, and where it writes. */
 	struct mu_view input;
 	struct mu_buf *output;
@@ -129,6 +134,11 @@ static ssize_t pull(gnutls_transport_ptr_t arg, void *data, size_t size)
 		t->gnutls->transport_set_errno(t->session, EAGAIN);
 		return -1;
 	}
+	if (t->bytes_without_text + len > BYTES_WITHOUT_TEXT_MAX) {
+		t->gnutls->transport_set_errno(t->session, EMSGSIZE);
+		return -1;
+	}
+	t->bytes_without_text += len;
 	memcpy(data, t->input.data, len);
 	t->input.data += len;
 	t->input.len -= len;
@@ -155,7 +165,6 @@ static struct tls *connection_new(const struct settings *s, unsigned side)
 	    gnutls->credentials_set(t->session, GNUTLS_CRD_CERTIFICATE, s->credentials))
 		abort();
 	gnutls->handshake_set_timeout(t->session, 0); /* The callers have deadlines. */
-	gnutls->handshake_set_max_packet_length(t->session, HANDSHAKE_BYTES_MAX);
 	gnutls->transport_set_ptr(t->session, t);
 	gnutls->transport_set_pull_function(t->session, pull);
 	gnutls->transport_set_push_function(t->session, push);
@@ -262,12 +271,14 @@ static int read_records(struct tls *t, struct mu_buf *text, struct mu_err *err)
 	while (t->input.len > 0) {
 		ssize_t rc = t->gnutls->record_recv(t->session, record, sizeof record);
 
-		if (rc > 0)
-			mu_buf_add(text, record, (size_t)rc);
-		else if (rc == 0)
+		if (rc == GNUTLS_E_AGAIN)
+			continue;
+		if (rc == 0)
 			return mu_fail(err, MU_EIO, "the peer closed the TLS connection");
-		else if (rc != GNUTLS_E_AGAIN)
+		if (rc < 0)
 			return fail(t, (int)rc, err);
+		mu_buf_add(text, record, (size_t)rc);
+		t->bytes_without_text -= MIN(t->bytes_without_text, (size_t)rc + RECORD_OVERHEAD_BYTES);
 	}
 	return 0;
 }

@@ -53,7 +53,7 @@ int tls_client_new(const uint8_t *secret, struct tls **ret, struct mu_err *err);
 struct tls *tls_free(struct tls *t);
 
 /* Takes all of RECEIVED, which may be cut anywhere. Appends what the peer has said to TEXT, and bytes for the peer to OUT.
- * 0; MU_EPROTO if the handshake fails or a record was altered; MU_EIO if the peer has closed the connection. After an
+ * 0; MU_EPROTO if the handshake fails, a record was altered, or the peer has sent 24 KiB that hold no text; MU_EIO if the peer has closed the connection. After an
  * error OUT may hold an alert, and nothing more is received. */
 int tls_receive(struct tls *t, struct mu_view received, struct mu_buf *text, struct mu_buf *out,
 		struct mu_err *err);

@@ -21,7 +21,6 @@
 	X(credentials_set)                  \
 	X(deinit)                           \
 	X(handshake)                        \
-	X(handshake_set_max_packet_length)  \
 	X(handshake_set_timeout)            \
 	X(init)                             \
 	X(prf_rfc5705)                      \

@@ -610,7 +610,7 @@ static bool send_hello(struct wire_call *c)
 }
 
 /* 1: the handshake has finished, or the client is a plain one. 0: not yet. -1: the connection is over. */
-static int shake_hands(struct wire_call *c)
+static int shake_hands(struct wire_call *c, bool has_left)
 {
 	if (!c->tls) {
 		uint8_t first = 0;
@@ -622,7 +622,8 @@ static int shake_hands(struct wire_call *c)
 			return -1;
 		c->tls = tls_accept(c->server->tls);
 	}
-	if (!read_records(c))
+	/* In a long queue, signing for clients that have given up would make the next ones give up too. */
+	if (has_left || !read_records(c))
 		return -1;
 	if (!tls_channel(c->tls))
 		return 0;
@@ -632,10 +633,10 @@ static int shake_hands(struct wire_call *c)
 }
 
 /* The owner in state READING goes on with the handshake, and after it passes the connection to the other threads. */
-static void open_on(struct wire_call *c)
+static void open_on(struct wire_call *c, uint32_t events)
 {
 	struct wire_server *s = c->server;
-	int r = shake_hands(c);
+	int r = shake_hands(c, events & EPOLLRDHUP);
 
 	if (r < 0 || (r == 1 && !send_hello(c))) {
 		destroy(c);
@@ -670,7 +671,7 @@ static void on_event(struct wire_server *s, uint64_t key, uint32_t events, struc
 	}
 	pthread_mutex_unlock(&s->lock);
 	if (was == ARMED_READ && c->epoll == s->handshake_epoll)
-		open_on(c);
+		open_on(c, events);
 	else if (was == ARMED_READ)
 		read_on(c, scratch);
 	else if (was == ARMED_WRITE)

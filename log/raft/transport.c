@@ -13,6 +13,7 @@
 #include "log/raft/transport.h"
 
 #include "log/raft/channel.h"
+#include "log/raft/stranger_limit.h"
 #include "proto/base/little_endian.h"
 
 enum {
@@ -83,6 +84,7 @@ struct transport_link {
 struct transport {
 	struct transport_config config;
 	struct channel_key *key;
+	struct stranger_limit strangers;
 	uint8_t in[CHUNK_BYTES]; /* every read is handled before the next */
 	uv_tcp_t listener;
 	uv_timer_t sweep;
@@ -469,12 +471,23 @@ static void fall_back_early(struct transport *t)
 	}
 }
 
+/* All zero if the connection has ended. */
+static struct sockaddr_storage peer_address(const struct conn *c)
+{
+	struct sockaddr_storage address = {0};
+	int size = sizeof address;
+	(void)uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&address, &size);
+	return address;
+}
+
 /* The peer has proven the key and named itself. */
 static void admit(struct conn *c)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
 	struct transport *t = c->t;
 	struct mu_err err;
+	struct sockaddr_storage address = peer_address(c);
+	stranger_limit_trust(&t->strangers, &address);
 	c->peer = *channel_peer(c->channel);
 	if (c->link)
 		c->peer.purpose = (uint8_t)c->purpose;
@@ -521,6 +534,11 @@ static void accept_channel(struct conn *c, uint8_t first_byte)
 	struct transport *t = c->t;
 	struct peer_identity self = {0};
 	struct mu_err err;
+	struct sockaddr_storage address = peer_address(c);
+	if (!stranger_limit_allows(&t->strangers, &address, now_msec(t))) {
+		drop(c);
+		return;
+	}
 	t->config.self(t->config.arg, &self);
 	if (channel_accept(t->key, &self, first_byte, t->config.allows_previous_protocol(t->config.arg), &c->channel, &err))
 		refuse(c, err.text);

@@ -5,7 +5,7 @@
  * many share one TLS record, a long one spans several and is encrypted only as fast as the socket takes
  * it. Each purpose has a connection of its own, so that a long answer does not delay a heartbeat. Links
  * (outgoing) connect again by themselves; messages of a broken connection are lost. Bounds: 64 incoming
- * connections, 16 of them without proof and those for 2 s; message and queue sizes below. Threads: all on the
+ * connections, 16 of them without proof and those for 2 s; the rate of stranger_limit.h; message and queue sizes below. Threads: all on the
  * loop's. Callbacks may send, but must not close the transport. */
 #ifndef LOG_TRANSPORT_H
 #define LOG_TRANSPORT_H

@@ -204,9 +204,12 @@ def test_previous_protocol_ends_a_week_after_the_last_node(t):
     for env in users:
         c.run("squeue", user=USER, env=env).ok()
     wait_until("doctor to name the commands' host", 60, lambda: "host 127.0.0.1" in named())
+    c.stop("n2")
     let_days_pass(8)
+    wait_until("doctor to name the node that is off", 60, lambda: "node n2 has not registered" in named())
     c.run("squeue", user=USER, env=users[0]).ok()
-    upgrade(c, "n2", new)
+    local.describe(c.c, "n2")["build"] = new
+    c.start("n2")
     c.wait_logged("c1", "All nodes use TLS")
     let_days_pass(6)
     c.run("squeue", user=USER, env=users[0]).ok()

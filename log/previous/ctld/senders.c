@@ -50,7 +50,7 @@ void previous_senders_note(const struct auth_who *who, bool has_tls)
 	pthread_mutex_unlock(&lock);
 }
 
-void previous_senders_housekeeping(void)
+void previous_senders_housekeeping(const char *awaited)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf names = {0};
 	int64_t oldest_usec = clock_mono_usec() - REMEMBER_SEC * INT64_C(1000000);
@@ -68,6 +68,11 @@ void previous_senders_housekeeping(void)
 		ctl_health_raise_expected(MU_HEALTH_PREVIOUS_PROTOCOL,
 					  "Muster " MU_PREVIOUS_VERSION " sends requests without TLS from %s",
 					  (const char *)names.data);
+	else if (awaited)
+		ctl_health_raise_expected(MU_HEALTH_PREVIOUS_PROTOCOL,
+					  "requests without TLS are still accepted, because node %s has not "
+					  "registered with Muster " MU_VERSION,
+					  awaited);
 	else
 		ctl_health_clear(MU_HEALTH_PREVIOUS_PROTOCOL);
 }

@@ -7,7 +7,7 @@
 
 /* Notes an authenticated request of WHO. Any thread. */
 void previous_senders_note(const struct auth_who *who, bool has_tls);
-/* Updates the condition. Core thread. */
-void previous_senders_housekeeping(void);
+/* Updates the condition. It names the node AWAITED, which may be NULL, if it has nobody else to name. Core thread. */
+void previous_senders_housekeeping(const char *awaited);
 
 #endif

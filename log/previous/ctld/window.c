@@ -13,6 +13,8 @@
 enum { ROUND_MSEC = 2000, WEEK_SEC = 7 * 24 * 3600 };
 
 static _Atomic int64_t until_usec[PREVIOUS_CLUSTERS_MAX];
+/* The node that was last found to keep the window open. It spares a walk over all nodes in most rounds. */
+static char awaited[AUTH_NODE_MAX + 1];
 
 void previous_window_follow(unsigned cluster, const struct sch_state *st)
 {
@@ -72,9 +74,13 @@ static int find_previous_agent(void *ret_name, const struct sch_key *key, const 
 	return 1;
 }
 
+const char *previous_window_awaited(const struct ctl *c)
+{
+	return c->role == LOG_LEADER && *awaited ? awaited : NULL;
+}
+
 void previous_window_housekeeping(struct ctl *c)
 {
-	static char awaited[AUTH_NODE_MAX + 1]; /* spares a walk over all nodes in most rounds */
 	static int64_t last_msec;
 
 	if (c->role != LOG_LEADER || !c->leader_ready || c->suspect || c->in_flight >= CTL_IN_FLIGHT ||
@@ -85,6 +91,7 @@ void previous_window_housekeeping(struct ctl *c)
 	if (has_previous_agent(sch_node(c->st, awaited)) ||
 	    sch_rows(c->st, SCH_ROW_NODE, find_previous_agent, awaited))
 		return;
+	*awaited = '\0';
 	diag_info("All nodes use TLS. In a week, the commands of Muster " MU_PREVIOUS_VERSION
 		  " stop working on other hosts than controllers.");
 	propose_end(c, sch_now_usec(c->st) + WEEK_SEC * INT64_C(1000000));

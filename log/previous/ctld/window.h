@@ -24,5 +24,7 @@ bool previous_window_allows_peers(void *ctl);
 void previous_window_open(struct ctl *c);
 /* The leader sets the end of the window when that is due. Core thread. */
 void previous_window_housekeeping(struct ctl *c);
+/* On the leader, a node for which the window stays open, or NULL. Core thread. */
+const char *previous_window_awaited(const struct ctl *c);
 
 #endif

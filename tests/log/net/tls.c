@@ -141,3 +141,30 @@ Test(tls, a_recording_is_worthless_on_a_new_connection)
 	cr_assert_null(tls_channel(p.server));
 	cr_assert_eq(p.heard.len, 0);
 }
+
+Test(tls, an_endless_handshake_message_is_cut_off)
+{
+	MU_CLEANUP(pair_close) struct pair p = {0};
+	/* A ClientHello of 16 MiB, in records of 1 KiB. */
+	uint8_t record[5 + 1024] = {TLS_FIRST_BYTE, 3, 1, 4, 0, 1, 0xff, 0xff, 0xff};
+	size_t sent = 0;
+
+	cr_assert_eq(pair_open(&p, false, false, 1000), 0);
+	tls_free(p.server);
+	p.server = tls_accept(p.listener);
+	while (tls_receive(p.server, (struct mu_view){record, sizeof record}, &p.heard, &p.down, NULL) == 0) {
+		sent += sizeof record;
+		cr_assert_leq(sent, 32768);
+	}
+}
+
+Test(tls, many_small_records_are_no_overhead)
+{
+	MU_CLEANUP(pair_close) struct pair p = {0};
+
+	cr_assert_eq(pair_open(&p, false, false, 1000), 0);
+	for (int i = 0; i < 50000; i++)
+		client_says(&p, "x");
+	cr_assert_eq(settle(&p, 1000), 0);
+	cr_assert_eq(p.heard.len, 50000);
+}
