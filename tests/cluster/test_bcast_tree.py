@@ -10,7 +10,7 @@ from broadcast_site import CLUSTER, MIB, SETTINGS, Site, failed_nodes
 from harness import SLOW, USER, check, equal, local, test, wait_until
 from hung_mount import HungMount
 from relay import need_netns
-from upgrades import previous_build
+from upgrades import previous_build, upgrade
 
 TIMEOUT = "--timeout=%d" % (10 * SLOW)
 
@@ -182,9 +182,10 @@ def test_bcast_tree_interrupted(t):
 def test_bcast_tree_released_programs(t):
     """Agents of this release and of the previous one forward the file to each other, for the sbcast of either."""
     c, released = plan(t, 6), previous_build()
-    for node in ("n1", "n5"):
-        local.describe(c.c, node)["build"] = released
+    for name in ("c1", "n1", "n5"):
+        local.describe(c.c, name)["build"] = released
     site = start(t, c, 2)
+    upgrade(c, "c1", c.c["build"])  # Only an upgraded cluster accepts agents without TLS.
     local.link_programs(released, t.dir)
     for name, sbcast in (("new", "sbcast"), ("old", t.dir + "/bin/sbcast")):
         equal(senders(site, name, sbcast, site.source, site.directory / name), {"hub": 2, "n1": 2, "n4": 2}, "copies of %s sbcast" % name)
