@@ -133,10 +133,21 @@ void cli_model_begin(struct cli *c, struct cli_model *m)
 	cli_model_begin_as(c, m, NULL);
 }
 
+static void put_error(struct mu_json *j, const struct mu_err *err)
+{
+	json_object(j, NULL);
+	json_text(j, "description", err->text);
+	json_number(j, "error_number", mu_error_slurm_number(err->code));
+	json_text(j, "error", mu_strerror(err->code));
+	json_object_end(j);
+}
+
 int cli_model_end(struct cli_model *m)
 {
 	if (!m->cli->result) {
 		json_array(&m->json, "errors");
+		if (m->failure)
+			put_error(&m->json, m->failure);
 		json_array_end(&m->json);
 		json_array(&m->json, "warnings");
 		json_array_end(&m->json);

@@ -8,6 +8,7 @@
 /* The outermost object with its meta part; ends with errors and warnings. Writes to c->out or c->result and returns the
  * exit code. A long answer goes there in parts while it is written, so the structure must not move. */
 struct cli_model {
+	const struct mu_err *failure; /* for the list of errors, or NULL */
 	struct mu_buf out;
 	struct mu_json json;
 	const struct cli *cli;
@@ -49,6 +50,8 @@ struct cli_job_listing;
 struct cli_job_listing *cli_job_listing_new(struct cli *c, bool only_states);
 void cli_job_listing_add(struct cli_job_listing *l, Mu__JobRow **jobs, size_t count, struct mu_arena *arena);
 void cli_job_listing_end(struct cli_job_listing *l);
+/* Ends a listing that has begun with ERR as its error, because YAML that is cut off would pass for a shorter queue. */
+void cli_job_listing_fail(struct cli_job_listing *l, const struct mu_err *err);
 void cli_job_listing_free(struct cli_job_listing *l);
 void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job);
 /* The whole answers of squeue --only-job-state and --steps. They return 0. */

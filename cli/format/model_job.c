@@ -542,6 +542,14 @@ void cli_job_listing_end(struct cli_job_listing *l)
 	(void)cli_model_end(&l->model);
 }
 
+void cli_job_listing_fail(struct cli_job_listing *l, const struct mu_err *err)
+{
+	if (!l->model.cli || l->cli->result)
+		return;
+	l->model.failure = err;
+	cli_job_listing_end(l);
+}
+
 void cli_job_listing_free(struct cli_job_listing *l)
 {
 	if (!l)

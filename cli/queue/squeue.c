@@ -699,8 +699,10 @@ static int list_json(struct squeue *q, struct mu_err *err)
 
 	if (!rc && b.broken)
 		rc = mu_fail(err, MU_EPROTO, "Malformed row in the controller's reply");
-	if (rc && !nobody_knows(q, rc))
+	if (rc && !nobody_knows(q, rc)) {
+		cli_job_listing_fail(b.listing, err);
 		return load_error(q->cli, err);
+	}
 	print_batch(&b);
 	cli_job_listing_end(b.listing);
 	return 0;

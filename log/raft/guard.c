@@ -765,6 +765,7 @@ static void put_done(struct raft_io_snapshot_put *inner, int status)
 	req->cb(req, status);
 	open_term(g);
 	deliver_waiting(g);
+	deliver_transfer(g);
 	guard_touched(g);
 }
 

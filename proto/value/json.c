@@ -301,10 +301,12 @@ void json_object(struct mu_json *j, const char *name)
 	open_with(j, name, '{');
 }
 
+/* Something always follows a drain, even if the caller leaves the top-level object open: an empty buffer would look like no
+ * output at all. */
 void json_object_end(struct mu_json *j)
 {
 	close_with(j, "}", " {}");
-	if (j->drain && j->out->len >= MU_JSON_DRAIN_BYTES)
+	if (j->drain && j->depth > 1 && j->out->len >= MU_JSON_DRAIN_BYTES)
 		j->drain(j->drain_arg);
 }
 

@@ -210,7 +210,7 @@ Test(conf_check, classified)
 	    {"AccountingStoreFlags=job_script PurgeJobEnvAfter=30days", MU_CONF_DIFFERENCE,
 	     "MusterKeepEnvironments sets"},
 	    {"AccountingStoreFlags=job_env", MU_CONF_DIFFERENCE, "MusterKeepScripts"},
-	    {"TLSType=tls/s2n", MU_CONF_IGNORED, "always uses TLS"},
+	    {"TLSType=tls/s2n", MU_CONF_WARNING, "always uses TLS"},
 	    {"TCPTimeout=50", MU_CONF_IGNORED, "TCPTimeout"},
 	    {"FastSchedule=1\nCacheGroups=0", MU_CONF_WARNING, "CacheGroups"},
 	    {"AuthType=auth/none", MU_CONF_ERROR, "run munged"},

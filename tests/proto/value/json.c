@@ -1,6 +1,7 @@
 /* The JSON writer: its output is valid, whatever bytes a user's text holds. */
 #include <criterion/criterion.h>
 #include <math.h>
+#include <string.h>
 
 #include "proto/value/json.h"
 
@@ -39,4 +40,30 @@ Test(json, numbers)
 	json_array_end(&j);
 	json_line_end(&j);
 	cr_expect_str_eq((char *)out.data, "{\"n\":[18446744073709551615,0.667,null]}\n");
+}
+
+static void empty_buffer(void *out)
+{
+	mu_buf_reset(out);
+}
+
+/* muster-web takes an empty buffer for a command without output. */
+Test(json, the_end_of_the_last_member_is_never_drained)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	struct mu_json j = {.out = &out, .compact = true, .drain = empty_buffer, .drain_arg = &out};
+	static char text[MU_JSON_DRAIN_BYTES + 1];
+
+	memset(text, 'x', MU_JSON_DRAIN_BYTES);
+	json_object(&j, NULL);
+	json_array(&j, "jobs");
+	json_object(&j, NULL);
+	json_text(&j, "name", text);
+	json_object_end(&j);
+	cr_assert_eq(out.len, 0, "an element of a list is drained");
+	json_array_end(&j);
+	json_object(&j, "last_update");
+	json_text(&j, "name", text);
+	json_object_end(&j);
+	cr_assert_gt(out.len, 0);
 }
