@@ -10,7 +10,6 @@ import inject
 import wire
 from harness import USER, Clients, check, equal, local, test, wait_until
 from test_disk import disks
-from test_munge import Munge, far
 
 OTHER = "games"
 ASK_WAIT, ASK_DIAG, ASK_RESTORE = 23, 26, 400
