@@ -63,7 +63,7 @@ if with_controller
       'raft/generation.c', 'raft/guard.c', 'raft/guard_check.c', 'raft/guard_conf.c', 'raft/identity.c', 'raft/replica.c',
       'raft/replica_common.c', 'raft/replica_found.c', 'raft/replica_member.c',
       'previous/peer_channel.c', 'raft/channel.c', 'raft/peer_identity.c',
-      'raft/guard_election.c', 'raft/guard_read.c', 'raft/guard_state.c', 'raft/replica_read.c',
+      'raft/guard_commit.c', 'raft/guard_election.c', 'raft/guard_read.c', 'raft/guard_state.c', 'raft/replica_read.c',
       'raft/guard_log.c', 'raft/guard_repair.c', 'raft/log_create.c', 'raft/log_scan.c',
       'raft/replica_peers.c', 'raft/rpc.c', 'raft/stranger_limit.c', 'raft/transport.c',
     ),

@@ -378,6 +378,9 @@ static void receive(struct raft_io *io, struct raft_message *m)
 		receive_install(g, m);
 	} else if (m->type == RAFT_IO_REQUEST_VOTE && guard_on(g, LOG_G11) && g->r->state != RAFT_UNAVAILABLE) {
 		guard_conf_vote(g, m);
+	} else if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT) {
+		guard_commit_stored(g, m);
+		g->recv(io, m);
 	} else {
 		g->recv(io, m);
 	}

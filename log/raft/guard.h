@@ -8,7 +8,7 @@
  * runs raft.
  *
  * Each closure only drops, delays, shrinks or corrects messages, as a slow or lossy network could, or ends
- * the process, with the exceptions that G8, G11 and the cut mend fields of the core. These are the problems:
+ * the process, with the exceptions that G8, G11, G14 and the cut mend fields of the core. These are the problems:
  *
  * G1. A leader commits entries of earlier terms by counting replicas, although they can still be overwritten (figure 8
  * of the Raft paper). Workaround: a new leader proposes a barrier and holds acknowledgements until it is on its own
@@ -47,6 +47,9 @@
  * G13. A follower advances its commit index up to its last stored entry. Workaround: it advances only as far as the
  * request covers.
  *
+ * G14. A leader commits only when a majority has its last stored entry, so steady writes can postpone every commit.
+ * Workaround: with each acknowledgement, it also commits the earlier entries of its term that a majority has.
+ *
  * The guard also adds what the library lacks: early elections (guard_election.h) and confirmed reads (guard_read.h). */
 #ifndef LOG_GUARD_H
 #define LOG_GUARD_H
@@ -71,7 +74,8 @@ enum log_guard_closure {
 	LOG_G11 = 1 << 10,
 	LOG_G12 = 1 << 11,
 	LOG_G13 = 1 << 12,
-	LOG_GUARD_ALL = (1 << 13) - 1
+	LOG_G14 = 1 << 13,
+	LOG_GUARD_ALL = (1 << 14) - 1
 };
 
 struct log_guard_config {

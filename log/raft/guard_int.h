@@ -110,4 +110,7 @@ void guard_conf_started(struct log_guard *g);
 /* Handles a vote request as if this server were a voter (G11). */
 void guard_conf_vote(struct log_guard *g, struct raft_message *message);
 
+/* guard_commit.c. Advances the commit index just before the core gets ACKNOWLEDGEMENT and applies the entries. */
+void guard_commit_stored(struct log_guard *g, const struct raft_message *acknowledgement);
+
 #endif
