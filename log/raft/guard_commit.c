@@ -37,8 +37,8 @@ void guard_commit_stored(struct log_guard *g, const struct raft_message *acknowl
 	for (unsigned i = 0; i < r->configuration.n; i++) {
 		raft_index index = r->leader_state.progress[i].match_index;
 
-		if (index > r->commit_index && index <= r->last_stored && guard_term_of(r, index) == r->current_term &&
-		    is_stored_by_majority(r, index))
+		if (index > r->commit_index && index <= r->last_stored &&
+		    guard_term_of(r, index) == r->current_term && is_stored_by_majority(r, index))
 			r->commit_index = index;
 	}
 }
