@@ -331,16 +331,15 @@ static bool depends_on_other_nodes(const struct sweep *w)
 	return w->has_kept_licenses || w->search->need->blocks_guarded;
 }
 
-static int64_t next_time(struct sweep *w, int64_t after_usec)
+/* The next time that is worth a selection although no offer begins; INT64_MAX if there is none. */
+static int64_t next_retry(struct sweep *w, int64_t after_usec)
 {
-	int64_t next = next_change(w);
-
 	if (w->skip_until_usec > after_usec)
-		return MU_MIN(next, w->skip_until_usec);
+		return w->skip_until_usec;
 	int64_t moment =
 	    depends_on_other_nodes(w) && offers_suffice(w) ? sch__line_after(w->line, after_usec) : 0;
 
-	return moment && moment < next ? moment : next;
+	return moment ? moment : INT64_MAX;
 }
 
 /* Whether more nodes than enough could not give the job a better allocation than the first ones. */
@@ -368,17 +367,21 @@ static uint32_t advance(struct sweep *w, int64_t at_usec)
 	return begun;
 }
 
+/* The sweep also stops where it only reads the offers of a node. Those times depend on the summaries, so they must not decide
+ * where it selects. */
 static int64_t sweep_offers(struct sweep *w)
 {
 	int64_t before = w->range->before_usec;
 	int64_t untried = 0; /* the latest time so far that is worth a selection */
+	int64_t retry = INT64_MAX;
 
 	for (int64_t at = next_change(w), next; at < before && w->skip_until_usec < before; at = next) {
-		if (advance(w, at) || at == w->skip_until_usec || depends_on_other_nodes(w))
+		if (advance(w, at) || at == retry)
 			untried = at;
 		if (w->pick_count)
 			return at;
-		next = next_time(w, at);
+		retry = next_retry(w, at);
+		next = MU_MIN(next_change(w), retry);
 		if (!offers_suffice(w) || at < w->skip_until_usec)
 			untried = 0;
 		if (!untried || (next <= w->spacing_end_usec && next < before))
@@ -386,6 +389,8 @@ static int64_t sweep_offers(struct sweep *w)
 		if (select_at(w, untried))
 			return untried;
 		note_failure(w, untried);
+		retry = next_retry(w, untried);
+		next = MU_MIN(next_change(w), retry);
 		untried = 0;
 	}
 	return 0;
