@@ -179,6 +179,8 @@ bool sch__may_go_first(struct sch_cycle *c, const struct sch_job *job)
 	for (uint32_t i = sch__partitions_by_tier(c->st, job, part); i-- > 0;)
 		if (sch__queue_is_open(sch__queue_of(c, part[i])) && sch__has_lower_jobs(c, job, part[i]))
 			return true;
+	if (c->ledger->has_shares && may_have_standing(c->ledger, leaf, SCH_WITHIN_SHARE))
+		return true;
 	return may_have_standing(c->ledger, leaf, SCH_WITHIN_OWN_QUOTA) ||
 	       may_have_standing(c->ledger, leaf, SCH_WITHIN_PARENT_QUOTA);
 }
@@ -210,8 +212,8 @@ static bool takes_part(const struct round *round, const struct sch_queue *q, con
 	struct sch_cycle *c = round->c;
 	const struct sch_quota_holder *leaf = sch__ledger_leaf(c->ledger, job);
 
-	/* A new job can change who waits for its own account's homes, and the shares of all accounts. */
-	if (c->settled && !c->ledger->has_shares && !mu_bits_test(&round->with_new_jobs, leaf->index))
+	/* A new job can change who waits for its own account's homes. */
+	if (c->settled && !mu_bits_test(&round->with_new_jobs, leaf->index))
 		return false;
 	if (sch__rare(job)->resv_want || !has_turn_in(c, job, q->part))
 		return false;

@@ -30,6 +30,26 @@ static bool only_jobs_have_come(const struct sch_state *st)
 	return cluster->change_pos <= cluster->examined_pos && !sch__has_shared_gpus(st);
 }
 
+/* With share_idle, an account's first pending job changes all shares, and so who may start and who may be preempted. */
+static bool new_jobs_change_shares(const struct sch_cycle *c)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits with_new_jobs = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits with_old_jobs = {0};
+	struct mu_map_walk walk;
+	uint64_t key = 0;
+
+	if (!c->ledger || !c->ledger->has_shares)
+		return false;
+	for (const struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++) {
+		mu_map_walk_from_u64(&walk, &q->part->classes, 0);
+		for (const struct sch_job_class *class; (class = mu_map_walk_next_u64(&walk, &key));)
+			mu_bits_set(class->key.reason == REASON_None ? &with_new_jobs : &with_old_jobs,
+				    sch__ledger_leaf(c->ledger, class->first)->index);
+	}
+	mu_bits_andnot(&with_new_jobs, &with_old_jobs);
+	return mu_bits_count(&with_new_jobs) > 0;
+}
+
 void sch__find_new_jobs(struct sch_cycle *c)
 {
 	struct mu_map_walk walk;
@@ -37,7 +57,8 @@ void sch__find_new_jobs(struct sch_cycle *c)
 
 	if (sch__is_idle_trial(c)) /* The last trial is not in the state. */
 		return;
-	c->settled = sch__takes_shortcuts(c->st) && !c->decision.bytes && only_jobs_have_come(c->st);
+	c->settled = sch__takes_shortcuts(c->st) && !c->decision.bytes && only_jobs_have_come(c->st) &&
+		     !new_jobs_change_shares(c);
 	c->was_settled = c->settled;
 	for (struct sch_queue *q = c->queue; c->settled && q < c->queue + c->queue_count; q++) {
 		mu_map_walk_from_u64(&walk, &q->part->classes, 0);
@@ -54,7 +75,7 @@ void sch__find_new_jobs(struct sch_cycle *c)
 bool sch__new_jobs_may_go_first(struct sch_cycle *c)
 {
 	for (size_t i = 0; i < c->new_classes.count; i++)
-		if (c->ledger->has_shares || sch__may_go_first(c, c->new_classes.v[i]))
+		if (sch__may_go_first(c, c->new_classes.v[i]))
 			return true;
 	return false;
 }

@@ -3,8 +3,9 @@
  * A class of jobs *sleeps* if none of them can start, preempt or get a plan, and their rows have the right pending reason. It wakes
  * when the slice frees something that it may need. Jobs with a plan are visited all the same.
  *
- * A cycle is *settled* if only new jobs have come since the last one. Nothing has been freed then, so all other jobs sleep from the
- * start, and the cycle takes what it needs of them from their rows. That ends as soon as a new job takes something from another. */
+ * A cycle is *settled* if only new jobs have come since the last one, and they change no account's share. Nothing has been freed
+ * then, so all other jobs sleep from the start, and the cycle takes what it needs of them from their rows. That ends as soon as a
+ * new job takes something from another. */
 #ifndef SCHED_BACKFILL_SLEEP_H
 #define SCHED_BACKFILL_SLEEP_H
 
