@@ -397,6 +397,12 @@ static bool reason(struct sch_ev *ev, const Mu__ReasonSet *r)
 	return again;
 }
 
+/* Limits and quotas judge a job on the nodes that it has chosen, and beside a new plan it may choose others. A claim also binds homes. */
+static bool may_change_refusals(const struct sch_state *st, const struct sch_job *planned)
+{
+	return sch__since(st, SCH_LEVEL_HOME_NODES) && (planned->plan_claim || st->accounts.policy.limits || st->accounts.quotas);
+}
+
 /* True when a plan that stood is another one now: what it kept may serve others. Also for any plan where GPUs are
  * shared, because the next cycle may divide them in another way, and for one that lets its job reclaim held nodes. */
 static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
@@ -413,7 +419,7 @@ static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 	const struct sch_part *part = p->start_usec ? sch__plan_part(ev->st, j) : NULL;
 	if (part && sch__plan_lends(ev->st, j, part, p->start_usec) && sch__plan_binds(ev->st, j, p->start_usec))
 		return true;
-	if (j->plan_claim && sch__since(ev->st, SCH_LEVEL_HOME_NODES)) /* It binds homes, also for the jobs ahead. */
+	if (may_change_refusals(ev->st, j))
 		return true;
 	return stood || (sch__since(ev->st, SCH_LEVEL_SHARED_GPU_PLANS) && sch__has_shared_gpus(ev->st));
 }
