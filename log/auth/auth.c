@@ -96,6 +96,7 @@ int auth__node_key(const struct auth_verifier *verifier, struct mu_view name, st
 	(void)snprintf(who->node, sizeof who->node, "%.*s", (int)name.len, (const char *)name.data);
 	if (!verifier->node_key || verifier->node_key(verifier->arg, who->node, ret_public) != 0)
 		return mu_fail(err, MU_EAUTH, "node %s is not enrolled", who->node);
+	memcpy(who->node_key, ret_public, sizeof who->node_key);
 	who->is_node = true;
 	who->uid = who->gid = 0;
 	who->credential = MU_CREDENTIAL_NODE_KEY;

@@ -117,7 +117,8 @@ struct auth_token_stamp {
 
 struct auth_who {
 	bool is_node;
-	char node[AUTH_NODE_MAX + 1]; /* claimed, and proven by the key that LOOKUP gave */
+	char node[AUTH_NODE_MAX + 1]; /* claimed, and proven by NODE_KEY */
+	uint8_t node_key[32];	      /* its enrolled key when the request arrived */
 	uint32_t uid, gid;	      /* of a user; 0 for a node */
 	/* Names that came with a token, in the arena, or NULL. If one is set, UID is not final: the controller must
 	 * look them up, and check that the token's user may act as AS_USER. */

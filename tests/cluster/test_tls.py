@@ -2,6 +2,7 @@
 import contextlib
 import os
 import socket
+import time
 
 import wire
 from harness import USER, Skip, check, equal, local, test, wait_until
@@ -67,6 +68,18 @@ def test_node_key_acts_only_for_its_node(t):
         check("not enrolled" in refusal(peer.request(QUESTION, wire.field(NODE, "n1"))), "a removed key still works")
     with TlsPeer(address_of(c)) as peer:
         check("does not match" in refusal(peer.greet().request(QUESTION, wire.field(NODE, "n2"))), "no key was needed")
+
+
+@test(build="plain", prolog=False)
+def test_removed_key_gets_no_job(t):
+    """The agent's request for orders is already waiting when the key goes."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterNodeEnrollment": "manual", "MusterHeartbeat": "30"})
+    c.wait_ended(c.sbatch("--wrap", "true"))
+    c.run("muster", "node", "remove", "n1").ok()
+    c.sbatch("-o", "out", "--wrap", "true")
+    c.wait_logged("n1", "Not enrolled")
+    time.sleep(1)  # Nothing shows that a launch will not come.
+    check(not os.path.exists(os.path.join(c.home, "out")), "the node has got the job")
 
 
 @test(build="plain", prolog=False)

@@ -310,6 +310,15 @@ static bool must_ask_again(const struct ctl *c, const struct ctl_poll *p)
 	return row->registered_pos != p->registered_pos || ctl_identity_is_challenged(row);
 }
 
+/* Orders hold users' scripts and environments, so a poll that waits must not outlast its key. */
+static bool has_lost_its_key(const struct ctl *c, const struct ctl_poll *p)
+{
+	const Mu__NodeKeyRow *row = sch_node_key(c->st, p->node);
+
+	return !row || row->public_key.len != sizeof p->who.node_key ||
+	       memcmp(row->public_key.data, p->who.node_key, sizeof p->who.node_key) != 0;
+}
+
 /* Answers P when its orders differ from what it holds, or when MUST; true when answered. */
 static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 {
@@ -317,7 +326,7 @@ static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 	Mu__OrderSet *set = NULL, none = MU__ORDER_SET__INIT;
 	bool done = true;
 
-	if (atomic_load(&c->removed) || ctl_sends_agents_away()) {
+	if (atomic_load(&c->removed) || ctl_sends_agents_away() || has_lost_its_key(c, p)) {
 		poll_answer(c, p, NULL, MU_ENOTREADY);
 	} else if (sch_orders(c->st, p->node, &arena, &set)) {
 		poll_answer(c, p, NULL, MU_ENODENAME);
@@ -484,7 +493,7 @@ void ctl_poll_changes(struct ctl *c, const struct sch_changes *changes)
 	for (size_t i = 0; i < changes->count; i++) {
 		const struct sch_key *k = &changes->v[i].key;
 
-		if (k->kind == SCH_ROW_NODE)
+		if (k->kind == SCH_ROW_NODE || k->kind == SCH_ROW_NODE_KEY)
 			mu_map_put(&c->dirty_nodes, k->bytes, k->len, c);
 		else if (k->kind == SCH_ROW_CONFIG)
 			all_dirty(c);
