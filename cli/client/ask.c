@@ -454,11 +454,12 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 	}
 }
 
-static bool is_stale(const Mu__Reply *reply)
+/* A query's refusal can be stale too: the job that it does not know may have been submitted since. */
+static bool is_stale(const Mu__Request *request, const Mu__Reply *reply)
 {
 	if (reply->answer_case == MU__REPLY__ANSWER_ROWS)
 		return reply->rows->age_usec != 0;
-	return reply->answer_case == MU__REPLY__ANSWER_JOB_ROW && reply->no_quorum;
+	return reply->no_quorum && (request->ask_case == MU__REQUEST__ASK_QUERY || reply->answer_case == MU__REPLY__ANSWER_JOB_ROW);
 }
 
 /* A controller that is cut off from the others cannot know that they work. Turns to one that reaches a leader, if
@@ -574,7 +575,7 @@ static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, u
 				.is_query = request->ask_case == MU__REQUEST__ASK_QUERY,
 				.explain_wait = request->ask_case == MU__REQUEST__ASK_MEMBER};
 	rc = ask_until(c, (struct mu_view){body.data, body.len}, until, &seen, ret, err);
-	if (!rc && is_stale(*ret) && !c->followed && c->conf.controllers > 1 && find_current_controller(c))
+	if (!rc && is_stale(request, *ret) && !c->followed && c->conf.controllers > 1 && find_current_controller(c))
 		rc = ask_until(c, (struct mu_view){body.data, body.len}, cli_mono_msec() + timeout_msec, &seen, ret, err);
 	if (!rc && seen.maybe_accepted) /* Under a new ID it could be executed twice. */
 		(*ret)->has_log_usec = 0;

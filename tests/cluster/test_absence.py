@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 from clones import start_clone
-from harness import USER, Skip, check, equal, local, test, wait_until
+from harness import TOP, USER, Skip, check, equal, local, test, wait_until
 from marked_jobs import Job
 
 QUICK = {"MusterHeartbeat": "1"}
@@ -238,6 +238,20 @@ def test_removed_nodes_keep_their_state(t):
     equal([node_line(c, "n2"), node_line(c, "n3")], ["down|no power", "drain|bad GPU"], "the nodes")
     check("Comment=ticket 7" in c.run("scontrol", "show", "node", "n3").ok().out, "the comment is lost")
     equal(c.run("sinfo", "-h", "-p", "spare", "-o", "%a").ok().out, "down\n", "the partition")
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_cut_off_controller_denies_no_job(t):
+    """Commands ask the controllers in a random order, so some of them begin with the one that lacks the job."""
+    c = t.cluster(controllers=3, nodes=1, gpus=0, netns=True)
+    tool, leader = os.path.join(TOP, "deploy/local-cluster"), c.leader()
+    cut_off = next(name for name in c.controllers() if name != leader)
+    c.run(tool, "cut", c.dir, cut_off).ok()
+    c.wait_logged(cut_off, "has no quorum")
+    job = c.sbatch("-H", "--wrap", "true")
+    for _ in range(15):
+        equal(c.run("squeue", "-h", "-j", job, "-o", "%i").ok().out, "%d\n" % job, "the listing")
+    c.run(tool, "heal", c.dir, cut_off).ok()
 
 
 @test(sizes="ci full", build="plain", prolog=False)
