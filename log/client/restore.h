@@ -1,4 +1,4 @@
-/* log/client/restore.h: the submission that brings back a cancelled job. Pure. */
+/* log/client/restore.h: the submission that brings back a cancelled job or failed tasks. Pure. */
 #ifndef LOG_CLIENT_RESTORE_H
 #define LOG_CLIENT_RESTORE_H
 

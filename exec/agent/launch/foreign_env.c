@@ -8,6 +8,7 @@
 #include "proto/layout/layout.h"
 #include "proto/value/foreign_variables.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/original_array.h"
 
 /* LSF leaves out a longer LSB_HOSTS. Linux starts no program with a variable of 128 KiB. */
 enum { LSB_HOSTS_MAX = 4096, VARIABLE_MAX = 100000, NODES_MAX = 1 << 20 };
@@ -93,6 +94,7 @@ static void merge(struct mu_view sent, const struct variable *variables, struct 
 static void merge_pbs(const Mu__AttemptOrder *job, struct mu_view sent, const struct slots *slots,
 		      const char *hosts_path, struct mu_arena *arena, struct mu_buf *out)
 {
+	uint32_t array = mu_original_array(job->spec, job->array_job);
 	const char *index = job->has_array_task ? number(arena, job->array_task) : NULL;
 	const struct variable variables[] = {
 	    {"PBS_JOBID", number(arena, job->job)},
@@ -101,7 +103,7 @@ static void merge_pbs(const Mu__AttemptOrder *job, struct mu_view sent, const st
 	    {"PBS_O_QUEUE", job->partition},
 	    {"PBS_ARRAYID", index},
 	    {"PBS_ARRAY_INDEX", index},
-	    {"PBS_ARRAY_ID", index ? mu_arena_printf(arena, "%u[]", job->array_job) : NULL},
+	    {"PBS_ARRAY_ID", index ? mu_arena_printf(arena, "%u[]", array) : NULL},
 	    {"PBS_NODEFILE", hosts_path},
 	    {"PBS_NUM_NODES", number(arena, slots->nodes)},
 	    {"PBS_NUM_PPN", number(arena, slots->on_first_node)},
@@ -118,7 +120,8 @@ static void merge_lsf(const Mu__AttemptOrder *job, struct mu_view sent, const st
 		      const char *hosts_path, struct mu_arena *arena, struct mu_buf *out)
 {
 	bool is_task = job->has_array_task;
-	const char *id = number(arena, is_task ? job->array_job : job->job), *name = job->spec->name;
+	uint32_t array = mu_original_array(job->spec, job->array_job);
+	const char *id = number(arena, is_task ? array : job->job), *name = job->spec->name;
 	const char *index = number(arena, is_task ? job->array_task : 0);
 	const struct variable variables[] = {
 	    {"LSB_JOBID", id},

@@ -77,6 +77,7 @@ static void put_script_variables(struct program_env *env, const struct exe_env_w
 	size_t count = 0;
 
 	words.open_devices = true; /* The program runs outside the job's cgroup. */
+	words.is_for_site = true;
 	exe_env_build(job, &words, NULL, (struct mu_view){NULL, 0}, env->arena, &entry, &count);
 	for (size_t i = 0; i < count; i++) {
 		if (strncmp((char *)entry[i].data, EXE_RLIMIT_PREFIX, strlen(EXE_RLIMIT_PREFIX)) == 0)

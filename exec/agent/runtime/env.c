@@ -18,6 +18,7 @@
 #include "proto/config/conf.h"
 #include "proto/value/het.h"
 #include "proto/value/mpi_launchers.h"
+#include "proto/value/original_array.h"
 #include "proto/layout/distribution_name.h"
 #include "proto/layout/step_gres.h"
 #include "proto/layout/layout.h"
@@ -450,6 +451,8 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 	mu_job_variables(o, &job, arena);
 	put_S(&l, "SLURM_JOB_NAME", name);
 	put_table(&l, o, &w, step);
+	if (o->has_array_task && !w.is_for_site)
+		put_U(&l, "SLURM_ARRAY_JOB_ID", mu_original_array(o->spec, o->array_job));
 	for (uint32_t k = 0; k < o->n_het; k++)
 		mu_het_variables(o->het[k], k, arena, put_variable, &l);
 	mu_mpi_launcher_variables(w.mpi_params, get_variable, put_variable, &l);

@@ -30,6 +30,7 @@ struct exe_env_words {
 	bool nvidia_variable; /* NVIDIA_VISIBLE_DEVICES is set */
 	const Mu__StepAsk *ask;			   /* of a step; else NULL */
 	const char *cpu_bind_type, *cpu_bind_list; /* of a step; NULL: its tasks are not bound */
+	bool is_for_site; /* for a site's program, such as a Prolog, and not for the job */
 	/* Filled by exe_env_build. */
 	uint32_t step_cpus;
 	const char *submit_dir, *umask;

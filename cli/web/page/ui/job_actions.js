@@ -45,7 +45,7 @@ async function cancel({ id, name, label }) {
 
 /** @param {Subject} subject */
 async function rerun({ id, label }) {
-  const effect = "They are submitted as a new array with only their indexes, and with the same script and options. "
+  const effect = "They are submitted as a new array with the same indexes, script and options, and see this array's ID and size. "
     + "Pending jobs that depend on this array then wait for the new one.";
   if (await ask(`${label}?`, effect, ["Leave them", "Rerun"]) !== "Rerun") return;
   /** @type {RerunReply} */
