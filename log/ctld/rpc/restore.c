@@ -1,12 +1,18 @@
 /* log/ctld/rpc/restore.c: see restore.h. */
 #include "log/ctld/rpc/restore.h"
 
+#include <inttypes.h>
+#include <string.h>
+
 #include "log/auth/user_cache.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
+#include "proto/base/compare.h"
+#include "proto/base/hash.h"
+#include "proto/base/min_max.h"
 #include "proto/schema/pb.h"
 #include "proto/value/array.h"
 #include "log/client/restore.h"
@@ -109,6 +115,67 @@ static int become_owner(struct ctl *c, struct ctl_req *req, const Mu__JobRow *j,
 	return 0;
 }
 
+/* The log position of the latest submission that restored tasks of J's array and has been cancelled since; else 0. */
+static int find_cancelled_rerun(struct ctl *c, struct ctl_req *req, const Mu__JobRow *j, uint64_t *ret_pos,
+				struct mu_err *err)
+{
+	struct query_caller caller = query_caller_of(req->author);
+	const char *origin = mu_arena_printf(&req->arena, "%u", j->array_job);
+	Mu__Query query = MU__QUERY__INIT;
+	uint32_t uid = j->uid;
+	uint64_t pos = 0;
+
+	query.has_what = query.has_from_usec = query.has_slim = query.slim = true;
+	query.what = MU__WHAT__WHAT_ACCT;
+	query.from_usec = j->end_usec;
+	query.uid = &uid;
+	query.n_uid = 1;
+	do {
+		MU_CLEANUP(mu_arena_free) struct mu_arena page = {0};
+		Mu__Rows rows = MU__ROWS__INIT;
+		int code = query_rows(c->view, &query, &caller, &page, &rows, err);
+
+		if (code)
+			return code;
+		for (size_t i = 0; i < rows.n_row; i++) {
+			const Mu__HistRow *row = (Mu__HistRow *)mu_pb_unpack(
+			    &mu__hist_row__descriptor, rows.row[i].data, rows.row[i].len, &page);
+			const Mu__JobRow *job = row ? row->job : NULL;
+
+			if (job && job->state == JOB_CANCELLED &&
+			    mu_same_text(mu_restored_from(job->spec), origin))
+				pos = MU_MAX(pos, job->submit_pos);
+		}
+		query.has_after_key = rows.has_next_key;
+		query.after_key.len = rows.next_key.len;
+		if (rows.has_next_key)
+			query.after_key.data =
+			    mu_arena_dup(&req->arena, rows.next_key.data, rows.next_key.len);
+	} while (query.has_after_key);
+	*ret_pos = pos;
+	return 0;
+}
+
+/* Simultaneous reruns of the same tasks get one token, so that only the first submits them. Cancelling a rerun changes
+ * the token. */
+static int make_rerun_token(struct ctl *c, struct ctl_req *req, const Mu__JobRow *j, char **ret,
+			    struct mu_err *err)
+{
+	const char *tasks = req->request->restore->tasks;
+	char hex[2 * MU_HASH_BYTES + 1];
+	struct mu_hash hash;
+	uint64_t cancelled_pos = 0;
+	int code = find_cancelled_rerun(c, req, j, &cancelled_pos, err);
+
+	if (code)
+		return code;
+	mu_hash_bytes(tasks, strlen(tasks), &hash);
+	mu_hash_print(&hash, hex);
+	*ret = mu_arena_printf(&req->arena, "rerun %u %" PRId64 " %" PRIu64 " %s", j->id, j->end_usec,
+			       cancelled_pos, hex);
+	return 0;
+}
+
 static int make_submission(struct ctl *c, struct ctl_req *req, const Mu__JobRow *j, Mu__SubmitAsk *ret,
 			   struct mu_err *err)
 {
@@ -128,6 +195,8 @@ static int make_submission(struct ctl *c, struct ctl_req *req, const Mu__JobRow 
 		    mu_restored_spec(other, &of_component, privileged, &req->arena);
 		spec->has_script_hash = spec->has_env_hash = 0;
 	}
+	if (j->array_job && mu_job_state_ended(j->state) && j->state != JOB_CANCELLED)
+		return make_rerun_token(c, req, j, &ret->token, err);
 	return 0;
 }
 
