@@ -13,7 +13,7 @@ struct array_result {
 	uint32_t id, uid;
 	struct job_group group;
 	uint32_t last_failed; /* the job ID of the task that failed last */
-	int64_t last_failure_usec;
+	int64_t first_failure_usec, last_failure_usec;
 	uint32_t throttle;
 	uint32_t rerun; /* the array that has its failed tasks and was not cancelled; 0: none */
 };
@@ -23,8 +23,8 @@ void array_result_done(struct array_result *array);
 int array_result_read(struct cli *c, uint32_t id, struct array_result *ret, struct mu_err *err);
 
 struct rerun {
-	uint32_t array;	      /* the new one */
-	bool is_complete;     /* false: a job still has the dependency that has failed */
+	uint32_t array;	  /* the new one */
+	bool is_complete; /* false: a job still has the dependency that has failed, or was cancelled for it */
 	struct mu_buf report; /* lines for the user; the caller frees it */
 };
 

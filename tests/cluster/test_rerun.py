@@ -1,4 +1,5 @@
 """muster rerun: the failed tasks of an array run again, and the jobs that depend on the array wait for them."""
+import concurrent.futures
 import pathlib
 import re
 
@@ -81,3 +82,65 @@ def test_rerun(t):
     equal(sorted(c.read("ran").split()), list("1223445"), "the tasks that ran")
     check_cancelled_task(c)
     wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
+
+
+def failed_array(c, *options):
+    array = c.sbatch("--mem=10", *options, user=USER)
+    wait_until("the end of the array", 60, lambda: not queue(c, array))
+    return array
+
+
+def rerun(c, array):
+    return int(re.search(r"again as array (\d+)", c.run("muster", "rerun", array, user=USER).ok().out)[1])
+
+
+@test(sizes="ci full", prolog=False)
+def test_rerun_sees_original_array(t):
+    """So does the rerun of a rerun. The site's programs get the real ID, because a user can forge the other."""
+    prolog, seen = pathlib.Path(t.dir, "prolog"), pathlib.Path(t.dir, "seen")
+    prolog.write_text("#!/bin/sh\necho $SLURM_ARRAY_JOB_ID >>%s\n" % seen)
+    prolog.chmod(0o755)
+    c = t.cluster(controllers=1, nodes=1, settings={"Prolog": str(prolog)})
+    show = "echo $SLURM_ARRAY_JOB_ID $SLURM_ARRAY_TASK_COUNT $SLURM_ARRAY_TASK_MIN $SLURM_ARRAY_TASK_MAX $SLURM_ARRAY_TASK_STEP"
+    script = "%s; srun sh -c '%s'; [ $SLURM_ARRAY_TASK_ID != 3 ]" % (show, show)
+    first = last = failed_array(c, "-a", "1-5:2", "-o", "%%A.%4A_%a", "--open-mode=append", "--wrap", script)
+    for _ in range(2):
+        last = rerun(c, last)
+        wait_until("the end of the rerun", 60, lambda: not queue(c, last))
+    equal(c.read("%%A.%04d_3" % first).splitlines()[-6:], ["%d 3 1 5 2" % first] * 6, "what three runs and their steps saw")
+    equal(seen.read_text().split()[-1], str(last), "the array that the Prolog saw")
+
+
+@test(sizes="ci full", prolog=False)
+def test_rerun_once(t):
+    c = t.cluster(controllers=1, nodes=1)
+    array = failed_array(c, "-a", "1-2", "--wrap", "false")
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=test").ok()
+    cancelled = set()
+    for _ in range(3):
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            arrays = set(pool.map(lambda _: rerun(c, array), range(8)))
+        check(len(arrays) == 1 and not arrays & cancelled, "simultaneous reruns made %s, after the cancelled %s", arrays, cancelled)
+        c.run("scancel", *arrays).ok()
+        cancelled |= arrays
+
+
+@test(sizes="ci full", prolog=False)
+def test_rerun_dependencies(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"PrivateData": "jobs"})
+    array = c.sbatch("-H", "-a", "1-2", "-J", "one", "-d", "singleton", "--mem=10", "--wrap", "false", user=USER)
+    killed = c.sbatch("-d", "afterok:%d" % array, "--kill-on-invalid-dep=yes", "--wrap", "true", user=USER)
+    namesake = c.sbatch("-d", "afterok:%d" % array, "-J", "one", "--wrap", "true", user=USER)
+    c.run("scontrol", "release", array).ok()
+    wait_until("the end of the array", 60, lambda: not queue(c, array) and not queue(c, killed))
+    c.run("muster", "rerun", array, user=USER).refused("singleton", "JobId=%d JobName=" % namesake)
+    c.run("scancel", namesake).ok()
+
+    earlier = c.sbatch("-H", "-J", "one", "--wrap", "true", user=USER)
+    done = c.run("muster", "rerun", array, user=USER)
+    again = int(re.search(r"again as array (\d+)", done.out)[1])
+    equal(queue(c, again), ["%d_%d Dependency" % (again, task) for task in (1, 2)], "the rerun behind a job of its name")
+    check(done.code == 1 and "Job %d was cancelled" % killed in done.out and "--dependency=afterok:%d" % again in done.out
+          and "Job %d " % namesake not in done.out and "PrivateData" in done.out, "the report: %s", done.out)
+    check("PrivateData" not in c.run("muster", "rerun", array).out, "root is told of hidden jobs")
+    c.run("scancel", again, earlier).ok()
