@@ -175,7 +175,11 @@ static bool try_candidates(struct search *s, const struct mu_map *in_order, cons
 	remove_masking_jobs(s, holders);
 	int64_t usec = start_without(s, start_usec);
 
-	return usec < 0 || try_against(s, in_order, usec ? usec : start_usec);
+	if (usec < 0) {
+		add_all(&s->removed, in_order);
+		return false;
+	}
+	return try_against(s, in_order, usec ? usec : start_usec);
 }
 
 static void describe_rivals(struct sch_obstacles *o, struct sch_job_list list)

@@ -64,6 +64,20 @@ static void end_outage(struct sch_state *copy, const struct mu_bits *nodes)
 	}
 }
 
+static void release_nodes(struct sch_resv *r, const struct mu_bits *nodes)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < r->part_count; i++) {
+		if (mu_bits_test(nodes, r->part[i].node->rank))
+			sch__resv_units_free(&r->part[i].units);
+		else
+			r->part[kept++] = r->part[i];
+	}
+	r->part_count = kept;
+	mu_bits_andnot(&r->nodes, nodes);
+}
+
 /* Makes the request EVENT as root for each of JOBS, which may be NULL. */
 static void request_for_each(struct sch_state *copy, Mu__Event *event, const struct mu_map *jobs,
 			     int64_t *steps_left, struct mu_arena *arena)
@@ -102,8 +116,8 @@ struct sch_trial sch__trial_without(const struct sch_state *st, struct sch_job_t
 		end_outage(copy, removal->outage);
 	for (struct sch_resv *r = sch__resv_next(copy, NULL); r && removal->reserved;
 	     r = sch__resv_next(copy, r))
-		if (!r->part_count && !sch__resv_wanted_by(r, task.job))
-			mu_bits_andnot(&r->nodes, removal->reserved);
+		if (!sch__resv_wanted_by(r, task.job))
+			release_nodes(r, removal->reserved);
 	hold.kind_case = MU__EVENT__KIND_JOB_HOLD;
 	hold.job_hold = mu_message_new(&mu__job_hold__descriptor, arena);
 	request_for_each(copy, &hold, removal->pending_jobs, steps_left, arena);

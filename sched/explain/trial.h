@@ -1,7 +1,9 @@
 /* sched/explain/trial.h: when a pending job would start if something were otherwise.
  *
- * The scheduler runs forward on a copy of the state, as for an expected start (sched/forecast.h). Every cause that is named
- * for a wait for nodes, and every remedy, has passed such a trial, unless the answer says that it was too much work. */
+ * The scheduler runs forward on a copy of the state, as for an expected start (sched/forecast.h). The pending jobs that are
+ * named as in a job's way, drained GPUs that it could do without, and every remedy have passed such a trial, unless the answer
+ * says that it was too much work. Nodes that are out of service or reserved get none in the present (refused_nodes.c): they
+ * are named if the job cannot do without them, or is expected to start on them. For a past wait, see wait_cause.c. */
 #ifndef SCHED_EXPLAIN_TRIAL_H
 #define SCHED_EXPLAIN_TRIAL_H
 
@@ -11,7 +13,7 @@
 /* What a trial does without. Each member may be NULL. */
 struct sch_trial_removal {
 	const struct mu_bits *outage;	   /* these nodes and all their GPUs are in service */
-	const struct mu_bits *reserved;	   /* no reservation of others has the whole of these nodes */
+	const struct mu_bits *reserved;	   /* no reservation of others has any part of these nodes */
 	const struct mu_map *pending_jobs; /* by ID; they are held */
 	const struct mu_map *running_jobs; /* by ID; they are cancelled */
 };

@@ -5,6 +5,7 @@
  * 2. Nodes that are out of service or reserved, if a trial (trial.h) with them starts the job at once.
  * 3. Its team's jobs, if they fill its quota, and a trial without them starts it at once.
  * 4. The team of the job in its way.
+ * An outage or reservation that fails its trial never counts; if no job is in the way either, the moment is not examined.
  * A job for which others begin to give way counts as started. */
 #include "proto/base/min_max.h"
 #include "sched/explain/obstacle_list.h"
@@ -85,7 +86,7 @@ static Mu__Obstacle *find_withheld_nodes(const struct moment *m)
 		if ((lacks_gpus && mu_bits_test(&st->gpu_drained, r)) ||
 		    (cause == TRACE_OUT_OF_SERVICE && st->by_rank[r]->row->base_state != NODE_FUTURE))
 			mu_bits_set(&down, r);
-		if (cause == TRACE_RESERVED && refusal.node[r].resv)
+		if ((cause == TRACE_RESERVED || cause == TRACE_RESERVED_PART) && refusal.node[r].resv)
 			mu_bits_set(&reserved, r);
 	}
 	bool has_outage = mu_bits_count(&down) > 0;
@@ -132,18 +133,35 @@ static Mu__Obstacle *find_full_quota(const struct moment *m, const Mu__WaitRow *
 	return mu_arena_dup(m->arena, &row, sizeof row);
 }
 
-/* For a job that waits for nodes, and whose answer WAIT has the main obstacle FIRST. */
+/* Whether find_withheld_nodes tries O. No trial does without a reservation of licenses. */
+static bool is_withheld(const Mu__Obstacle *o)
+{
+	return o->kind == OBSTACLE(NODES_DOWN) ||
+	       (o->kind == OBSTACLE(RESERVATION) && o->reason != REASON_Licenses);
+}
+
+static Mu__Obstacle *find_kind(const Mu__WaitRow *wait, Mu__ObstacleKind kind)
+{
+	for (size_t i = 0; i < wait->n_obstacle; i++)
+		if (wait->obstacle[i]->kind == kind)
+			return wait->obstacle[i];
+	return NULL;
+}
+
+/* For a job that waits for nodes, and whose answer WAIT has the main obstacle FIRST. NULL if FIRST fails its trial and
+ * no job is in the way. */
 static Mu__Obstacle *find_by_trial(const struct moment *m, const Mu__WaitRow *wait, Mu__Obstacle *first)
 {
 	Mu__Obstacle *o = find_withheld_nodes(m);
 
 	if (!o)
 		o = find_full_quota(m, wait);
-	/* The outage has failed its trial. */
-	for (size_t i = 0; i < wait->n_obstacle && !o && first->kind == OBSTACLE(NODES_DOWN); i++)
-		if (wait->obstacle[i]->kind == OBSTACLE(RESOURCES))
-			o = wait->obstacle[i];
-	return o ? o : first;
+	if (o)
+		return o;
+	if (!is_withheld(first))
+		return first;
+	o = find_kind(wait, OBSTACLE(RESOURCES));
+	return o ? o : find_kind(wait, OBSTACLE(PRIORITY));
 }
 
 static Mu__WaitCause cause_of(const struct sch_job *job, const Mu__Obstacle *o)
@@ -223,6 +241,8 @@ Mu__WaitCause sch_explain_cause(const struct sch_state *st, const struct sch_wai
 	if (sch__is_about_nodes(job->reason) && o->kind != OBSTACLE(OTHER) && !o->for_limit &&
 	    sch__first_part(st, job))
 		o = find_by_trial(&(struct moment){st, job, question->task, steps_left, arena}, wait, o);
+	if (!o)
+		return CAUSE(NOT_EXAMINED);
 	if (o->kind == OBSTACLE(RESOURCES)) /* It has to outwait the last of them. */
 		o->job[0] = o->job[o->n_job - 1];
 	if (o->n_job)

@@ -360,6 +360,15 @@ static bool check_claims(struct story *s, const struct answer *answer)
 	return true;
 }
 
+static bool names_withheld_nodes(const Mu__WaitRow *wait)
+{
+	for (size_t i = 0; i < wait->n_obstacle; i++)
+		if (wait->obstacle[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN ||
+		    wait->obstacle[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_RESERVATION)
+			return true;
+	return false;
+}
+
 /* The cause to which a past wait would charge this moment. */
 static bool check_charge(struct story *s, const struct answer *answer)
 {
@@ -368,6 +377,10 @@ static bool check_charge(struct story *s, const struct answer *answer)
 	Mu__WaitCause cause =
 	    sch_explain_cause(s->h.st, &(struct sch_wait_question){.job = id}, WHY_STEPS, &s->arena, &o);
 
+	if (cause == MU__WAIT_CAUSE__CAUSE_NOT_EXAMINED && names_withheld_nodes(answer->why.wait)) {
+		puts("count charges-failed-trial 1");
+		return true;
+	}
 	if (cause == MU__WAIT_CAUSE__CAUSE_NOT_EXAMINED || cause == MU__WAIT_CAUSE__CAUSE_SCHEDULER)
 		return report(s, answer, "the wait is charged to nothing");
 	const char *statement = o->kind == MU__OBSTACLE_KIND__OBSTACLE_ARRAY_THROTTLE

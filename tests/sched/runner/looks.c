@@ -357,6 +357,39 @@ static bool expect_why(struct story *s, char **word)
 	return true;
 }
 
+/* expect charge JOB CAUSE: a past wait would charge this moment to CAUSE, such as OTHER_TEAMS. */
+static bool expect_charge(struct story *s, char **word)
+{
+	struct sch_wait_question question = {.job = (uint32_t)strtoul(word[0], NULL, 10)};
+	Mu__Obstacle *o = NULL;
+	Mu__WaitCause cause = sch_explain_cause(s->h.st, &question, WHY_STEPS, &s->arena, &o);
+	const char *name = protobuf_c_enum_descriptor_get_value(&mu__wait_cause__descriptor, (int)cause)->name;
+
+	return (word[1] && strcmp(name + strlen("CAUSE_"), word[1]) == 0) || wrong(s, "it is charged to %s", name);
+}
+
+/* expect rivals JOB: however few steps its trials get, the answer names a pending job or says that it was cut short. */
+static bool expect_rivals(struct story *s, char **word)
+{
+	struct sch_forecast *forecast =
+	    sch_forecast_new(s->h.st, &(struct sch_forecast_options){0}, &(int64_t){SCH_FORECAST_STEPS});
+	struct sch_wait_question question = {.job = (uint32_t)strtoul(word[0], NULL, 10), .forecast = forecast};
+	int64_t steps = SCH_WHY_STEPS;
+
+	for (; steps > 0; steps -= steps / 16 + 1) {
+		Mu__WaitRow *wait = NULL;
+		bool is_named = false;
+
+		(void)sch_explain_wait(s->h.st, &question, &(int64_t){steps}, &s->arena, &wait);
+		for (size_t i = 0; wait && i < wait->n_obstacle; i++)
+			is_named = is_named || wait->obstacle[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY;
+		if (!is_named && !(wait && wait->search_cut))
+			break;
+	}
+	sch_forecast_free(forecast);
+	return steps <= 0 || wrong(s, "with %lld steps, it silently names no pending job", (long long)steps);
+}
+
 /* expect help JOB BY Key:from->to ...: exactly these changes would let it start within BY seconds of the
  * story's beginning. */
 static bool expect_help(struct story *s, char **word)
@@ -521,6 +554,10 @@ bool act_expect(struct story *s, char **word)
 		return expect_sprio(s, word + 1);
 	if (strcmp(word[0], "why") == 0)
 		return expect_why(s, word + 1);
+	if (strcmp(word[0], "charge") == 0)
+		return expect_charge(s, word + 1);
+	if (strcmp(word[0], "rivals") == 0)
+		return expect_rivals(s, word + 1);
 	if (strcmp(word[0], "help") == 0)
 		return expect_help(s, word + 1);
 	if (strcmp(word[0], "orders") == 0)
