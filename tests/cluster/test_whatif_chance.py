@@ -127,11 +127,12 @@ def test_whatif_without_verdict(t):
     whole = {"AllocTRES": "cpu=4,mem=100M,node=1"}
     import_jobs(c, HEADER + "".join(record(1 + i, Submit=BEGIN + i, Start=BEGIN + 3600 + 100 * i, End=BEGIN + 3700 + 100 * i, **whole)
                                     for i in range(4))).ok()
-    for change in ((), ("--add-nodes", "n2")):
+    moves_nothing = ("--set", "KillWait=7")
+    for change in ((), ("--add-nodes", "n2"), moves_nothing, (*moves_nothing, "--replays", 0)):
         command = ("muster", "whatif", "--from", "2000-01-01", *change)
         text, report = c.run(*command).ok().out, json.loads(c.run(*command, "--json").ok().out)
         check(re.match(r"no verdict: .*\n  recorded: +1 h 2 min\n  unchanged replays: +2 min", text) and "effect:" not in text
-              and "who waits" not in text, "the report: %s", text)
+              and "who waits" not in text and "no effect" not in text, "the report: %s", text)
         equal((report["baseline"]["reproduced"], effects(report)), (False, []), "the baseline and the effects")
 
 
@@ -150,6 +151,10 @@ def test_whatif_ranges(t):
     check(re.match(r"effect: the mean wait falls by \d+ (h|min).*; chance explains up to \d+ ", text.splitlines()[1]),
           "the report: %s", text)
     check("in 5 replays" in text and "slices" not in text, "the report: %s", text)
+    baseline = json.loads(whatif(t, archive, "--json", *more_nodes))["baseline"]
+    is_in_range = baseline["unchanged"]["min"] <= baseline["recorded"] <= baseline["unchanged"]["max"]
+    check("%s of %d unchanged replays (" % ("within the range" if is_in_range else "close to the mean", baseline["replays"]) in text,
+          "the report does not say how %s is reproduced: %s", baseline, text)
     check("cannot tell an effect from chance" in whatif(t, archive, "--replays", 0, *more_nodes), "no warning without replays")
     for count in (1, 101, "many"):
         done = run(t, HISTORY, "whatif", archive, "--from", "@1", "--replays", count)

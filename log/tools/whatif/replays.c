@@ -159,6 +159,21 @@ static int replay(struct comparison *c, const struct whatif_run *exact, enum sid
 	return code;
 }
 
+/* That a change moves no simulated start is a verdict too, and the simulation of imported jobs may be far from their
+ * record. The exact simulation is the first replay; up to COUNT times CHANCE_BASELINE_FACTOR are made while they miss. */
+static int check_imported_baseline(struct comparison *c, struct whatif_run *exact, unsigned count,
+				   struct whatif_groups *groups, struct mu_err *err)
+{
+	int code = 0;
+
+	index_jobs(c, exact, groups);
+	chance_add(&c->baseline->replays, exact->imported.baseline_wait_sec);
+	for (unsigned seed = 1;
+	     seed < CHANCE_BASELINE_FACTOR * count && !code && chance_misses_record(c->baseline); seed++)
+		code = replay(c, exact, WITHOUT_CHANGE, seed, err);
+	return code;
+}
+
 int replays_compare(struct whatif_run *exact, unsigned count, struct whatif_groups *groups,
 		    struct mu_err *err)
 {
@@ -166,11 +181,13 @@ int replays_compare(struct whatif_run *exact, unsigned count, struct whatif_grou
 	bool against_record = exact->imported.is_set && !exact->imported.has_baseline;
 	int code = 0;
 
+	groups->baseline =
+	    (struct chance_baseline){.recorded = groups->all.real.mean, .least_margin = least_margin_sec};
+	if (exact->imported.has_baseline && !whatif_moves_starts(exact, groups))
+		return check_imported_baseline(&c, exact, count, groups, err);
 	if (!count || !whatif_moves_starts(exact, groups))
 		return 0;
 	index_jobs(&c, exact, groups);
-	groups->baseline =
-	    (struct chance_baseline){.recorded = groups->all.real.mean, .least_margin = least_margin_sec};
 	if (against_record) {
 		measure(&c, exact, true);
 		add_to_ranges(&c, WITHOUT_CHANGE);

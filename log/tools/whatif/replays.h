@@ -10,7 +10,7 @@ enum { REPLAYS_DEFAULT = 5, REPLAYS_MAX = 100 };
 int replays_parse(const char *text, unsigned *ret, struct mu_err *err);
 
 /* Replays the period of EXACT another COUNT times with its change and COUNT times without, and sets the ranges of the
- * mean waits in GROUPS, which whatif_sum has made of EXACT. It does nothing if no start moved in EXACT. For imported
+ * mean waits in GROUPS, which whatif_sum has made of EXACT. It sets none if no start moved in EXACT. For imported
  * jobs and no change, the record stands for the replays without it. It also checks the unchanged replays against the
  * record, which can take more of them. 0, or the error of a replay. */
 int replays_compare(struct whatif_run *exact, unsigned count, struct whatif_groups *groups,

@@ -418,6 +418,20 @@ static void print_missed_record(FILE *out, const struct whatif_run *r, const str
 				   : "muster-whatif(1) lists what a replay leaves out");
 }
 
+/* The check can have made more replays than the comparison, so it gives its own figures. */
+static void print_reproduced_record(FILE *out, const struct chance_baseline *baseline)
+{
+	const struct chance_sample *s = &baseline->replays;
+
+	fprintf(out, "  %-20s %s, ", "recorded:", readable_duration(baseline->recorded).text);
+	if (s->min <= baseline->recorded && baseline->recorded <= s->max)
+		fprintf(out, "within the range of %u unchanged replays (%s to %s)\n", s->count,
+			readable_duration(s->min).text, readable_duration(s->max).text);
+	else
+		fprintf(out, "close to the mean of %u unchanged replays (%s)\n", s->count,
+			readable_duration(s->mean).text);
+}
+
 /* The answer, and what the reader must know to judge it. */
 static void print_verdict(FILE *out, const struct whatif_run *r, const struct whatif_groups *g)
 {
@@ -431,8 +445,7 @@ static void print_verdict(FILE *out, const struct whatif_run *r, const struct wh
 	if (has_verdict && g->all.wait_range.is_judged) {
 		print_range(out, r, &g->all.wait_range);
 		if (!r->imported.is_set || r->imported.has_baseline)
-			fprintf(out, "  %-20s %s, which unchanged replays reproduce\n", "recorded:",
-				readable_duration(g->baseline.recorded).text);
+			print_reproduced_record(out, &g->baseline);
 	} else if (!g->replays && whatif_moves_starts(r, g))
 		fputs("warning: one replay cannot tell an effect from chance; leave out --replays 0\n", out);
 	if (g->demand.grew) {
@@ -542,7 +555,7 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 	else
 		fprintf(out, "history diverges: %u jobs start at the same time, %u sooner, %u later\n", g->same, g->sooner,
 			g->later);
-	if (r->imported.has_baseline && !r->imported.sooner && !r->imported.later && !f->refused)
+	if (r->imported.has_baseline && !whatif_moves_starts(r, g) && !f->refused && !chance_misses_record(&g->baseline))
 		fprintf(out, "the change alone has no effect: Muster's scheduler gives the same figures without it\n");
 	else if (r->imported.has_baseline)
 		fprintf(out, "the change alone: %u jobs start sooner, %u later; mean wait %s without it, %s with it\n",

@@ -125,9 +125,20 @@ const missedRecord = ({ recorded, unchanged, replays }, imported) => [
     imported && "Imported history has no outages, reservations or past limits."),
   tiles([
     ["Recorded mean wait", seconds(recorded)],
-    [`Mean wait in ${replays} unchanged replays`, seconds(unchanged.mean), spread(unchanged)],
+    [`Mean wait in ${plural(replays, "unchanged replay")}`, seconds(unchanged.mean), spread(unchanged)],
   ]),
 ];
+
+/**
+ * The check can have made more replays than the comparison, so it gives its own figures.
+ * @param {NonNullable<WhatIfReply["baseline"]>} baseline
+ */
+function reproducedRecord({ recorded, unchanged: { min, max, mean }, replays }) {
+  const sample = plural(replays, "unchanged replay");
+  return h("p", {}, `The recorded mean wait is ${seconds(recorded)}, `, min <= recorded && recorded <= max
+    ? `within the range of ${sample} (${seconds(min)} to ${seconds(max)}).`
+    : `close to the mean of ${sample} (${seconds(mean)}).`);
+}
 
 /** @param {WhatIfReply} reply @returns {Child} */
 export function comparison(reply) {
@@ -143,7 +154,7 @@ export function comparison(reply) {
       [`Mean wait ${sideNames(reply)[0]}`, replayedWait(all, "without"), range && spread(range.without)],
       [`Mean wait ${sideNames(reply)[1]}`, replayedWait(all, "with"), range && spread(range.with)],
     ]),
-    isReproduced && baseline && h("p", {}, `The recorded mean wait is ${seconds(baseline.recorded)}, which unchanged replays reproduce.`),
+    isReproduced && baseline && reproducedRecord(baseline),
     h("p", { class: "muted" }, `The ${count(all.jobs)} jobs submitted from ${dateTime(reply.from_usec)} to ${dateTime(reply.to_usec)}. `,
       `Waits count from when a job became eligible, and those of pending jobs up to ${dateTime(reply.horizon_usec || reply.to_usec)}. `,
       reply.replays > 0 && `The ranges come from ${reply.replays} replays with slightly perturbed run times and priority weights.`),
