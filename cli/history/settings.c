@@ -153,6 +153,11 @@ static const char *number_word(const ProtobufCMessageDescriptor *type, const cha
 	return ends_with(field, "signal") && n > 0 ? cli_signal_name((int)n) : NULL;
 }
 
+static bool is_time_field(const char *field)
+{
+	return ends_with(field, "_usec") && !has_word("span_usec float_usec", field);
+}
+
 static void print_number(const ProtobufCMessageDescriptor *type, const char *field, int64_t n,
 			 struct mu_buf *out)
 {
@@ -160,10 +165,10 @@ static void print_number(const ProtobufCMessageDescriptor *type, const char *fie
 	char text[32];
 
 	snprintf(text, sizeof text, strcmp(field, "umask") == 0 ? "%04" PRIo64 : "%" PRId64, n);
-	if (has_word("span_usec float_usec", field))
-		mu_span_print(n / 1000000, 0, text);
-	else if (ends_with(field, "_usec"))
+	if (is_time_field(field))
 		mu_date_print(n, &cli_zone, text);
+	else if (ends_with(field, "_usec"))
+		mu_span_print(n / 1000000, 0, text);
 	else if (ends_with(field, "_sec") && n >= -1)
 		mu_span_print(n == UINT32_MAX ? -1 : n, 0, text);
 	else if (ends_with(field, "_mib"))
@@ -255,6 +260,8 @@ static void add_fields(struct settings *s, const ProtobufCMessage *m, const char
 				print_value(type, f, mu_field_at(m, f, i), &value);
 			}
 			add_prefixed(s, prefix, settings_name(type, f, s->arena), (char *)value.data);
+			if (is_time_field(f->name))
+				s->item[s->count - 1].is_time = true;
 		}
 	}
 }
@@ -319,12 +326,14 @@ struct settings settings_changes(const struct settings *before, const struct set
 
 		mu_map_del_str(&gone, is->name);
 		if (!was || strcmp(was->value, is->value) != 0)
-			append(&ret, (struct setting){is->name, is->value, was ? was->value : NULL});
+			append(&ret,
+			       (struct setting){is->name, is->value, was ? was->value : NULL, is->is_time});
 	}
 	for (size_t i = 0; i < before->count; i++)
 		if (mu_map_get_str(&gone, before->item[i].name))
-			append(&ret,
-			       (struct setting){.name = before->item[i].name, .old = before->item[i].value});
+			append(&ret, (struct setting){.name = before->item[i].name,
+						      .old = before->item[i].value,
+						      .is_time = before->item[i].is_time});
 	mu_map_clear(&gone);
 	return ret;
 }
@@ -362,6 +371,8 @@ void settings_json(struct mu_json *j, const char *name, const struct settings *s
 				json_text(j, keys[k], values[k]);
 			else
 				json_null(j, keys[k]);
+		if (s->item[i].is_time)
+			json_bool(j, "is_time", true);
 		json_object_end(j);
 	}
 	json_array_end(j);

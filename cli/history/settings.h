@@ -12,6 +12,7 @@ struct setting {
 	const char *name;
 	const char *value; /* NULL: not set */
 	const char *old;   /* only in a list of changes; NULL: it was not set */
+	bool is_time;	   /* the values are dates in this process's time zone */
 };
 struct settings {
 	struct mu_arena *arena;
@@ -36,7 +37,7 @@ struct settings settings_changes(const struct settings *before, const struct set
 
 /* Appends "Name=value", or "Name: old -> value" for a change. */
 void setting_print(const struct settings *s, const struct setting *one, struct mu_buf *out);
-/* Writes the array NAME of {"name", "value"}, with "old" in a list of changes. */
+/* Writes the array NAME of {"name", "value"}, with "old" in a list of changes, and "is_time" for a date. */
 void settings_json(struct mu_json *j, const char *name, const struct settings *s);
 
 #endif

@@ -452,6 +452,7 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, const char *service_text
 	put_time(j, "likely_start_usec", wait && wait->forecast ? wait->forecast->likely_usec : 0);
 	json_bool(j, "estimated", wait && mu_why_is_estimate(wait));
 	json_bool(j, "incomplete", why->periods_left_out || why->help_cut);
+	json_bool(j, "search_cut", wait && wait->search_cut);
 	put_idle(j, wait);
 	why_stop(why, &stop);
 	why_put_text(j, "stopped", (char *)stop.data);

@@ -127,6 +127,32 @@ def check_fault_routes(c):
         equal([suspect["node"] for suspect in reply["suspects"]], nodes, "the suspects that %s sees" % user)
 
 
+def check_users_text(b, c):
+    """Only the server's own times change their zone."""
+    note, reason = "2036-02-02T10:00:00", '19" rack, until 14:00 or 2036-02-02T10:00'
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=" + reason).ok()
+    job = c.sbatch("-A", "speech", "-w", "n1", "--wrap", "true", user=USER)
+    b.go("/job/%d" % job)
+    b.wait_for("#causes", reason)
+    c.run("scontrol", "update", "jobid=%d" % job, "comment=" + note, "starttime=uts%d" % second(2036, 1, 1, 10, 30)).ok()
+    event = next(each for each in map(json.loads, c.run("muster", "events", "--kind", "job_update", "--json=2").ok().out.splitlines())
+                 if note in json.dumps(each["changes"]))
+    b.go("/event?at=@%d,%d" % (event["pos"], event["time_usec"]))
+    b.wait_for("main", note, "2036-01-01 00:00:00")
+    c.run("scancel", job).ok()
+    c.run("scontrol", "update", "nodename=n1", "state=resume").ok()
+
+
+def check_cut_search(b):
+    """Only a long queue cuts the search short, so the reply is made up."""
+    why = {"job": {"job_id": 1}, "meta": {"as_of": {"now_usec": 1}}, "summary": "It waits.", "utc_offset_sec": 0,
+           "obstacles": [{"reason": "Priority", "text": "It waits behind job 2.", "jobs": [], "job_count": 0}]}
+    for is_cut in (False, True):
+        text = b.script("return import('./views/job_wait.js').then(m => m.obstaclesCard(arguments[0]).textContent)",
+                        {**why, "search_cut": is_cut})
+        equal("cut short" in text, is_cut, "the notice in " + text)
+
+
 def check_job_page(b, c):
     """The browser is in a zone that no server has."""
     b.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Pacific/Marquesas"})
@@ -137,6 +163,8 @@ def check_job_page(b, c):
     b.wait_for("#obstacles", "What helps: An earlier begin time")
     c.run("scancel", job).ok()
     b.wait_for(".notice", "It was cancelled at ", " by root.")
+    check_users_text(b, c)
+    check_cut_search(b)
     b.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": ZONE})
 
 

@@ -58,6 +58,7 @@ def test_long_queue(t):
     start, first = (json.loads(why(c, job, "--json=2")) for job in (last, holder + 1))
     hours = (start["expected_start_usec"] - first["expected_start_usec"]) / 3600e6
     check(start["estimated"] and 22 < hours < 28, "the estimate is %.0f hours, not about 25", hours)
+    check("cut short" in said and start["search_cut"], "the jobs ahead of a rough start pass as tried: %s", said)
     has(why(c, child), "job %d is pending with the reason Priority" % (last - 5))
     has(why(c, last, "--before", last - 1000), "Job %d goes before job %d because it was submitted earlier" % (last - 1000, last))
     c.run("scancel", "-u", "root").ok()

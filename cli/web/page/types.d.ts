@@ -148,12 +148,12 @@ interface WhyReply extends Reply {
   job: { job_id: number; backfilled: boolean }; never: boolean; obstacles: Obstacle[]; last_failure: string | null;
   summary: string | null; idle_text?: string | null; stopped?: string | null; policy: string | null; utc_offset_sec: number;
   expected_start_usec: number | null; expected_nodes: string | null; causes: Cause[]; waited_usec: number;
-  periods: WaitPeriod[]; started_by: EventId | null; runs: Run[]; estimated: boolean; incomplete: boolean;
+  periods: WaitPeriod[]; started_by: EventId | null; runs: Run[]; estimated: boolean; incomplete: boolean; search_cut: boolean;
 }
 
 interface EventChange {
   action: string; object: string; name: string; job_id?: number; job_user?: string; job_name?: string;
-  settings: { name: string; value: string | null; old?: string | null }[];
+  settings: { name: string; value: string | null; old?: string | null; is_time?: boolean }[];
 }
 interface LogEvent {
   pos: number; time_usec: number; kind: string; text: string; changes: EventChange[];

@@ -3,7 +3,12 @@
 import { dateTime } from "./format.js";
 
 /** The forms of mu_date_print and why_print_clock. A time without a date is of the same day as the reply. */
-const TIME_IN_TEXT = /(\d{4}-\d\d-\d\d)T(\d\d:\d\d)(:\d\d)?|\b(at|by|until|is|deadline,) (\d\d:\d\d)(?![\d:])/g;
+const TIME = /(?<![^ (])(\d{4}-\d\d-\d\d)T(\d\d:\d\d)(:\d\d)?(?![\w-])|\b(at|by|until|is|deadline,) (\d\d:\d\d)(?![\d:])/;
+
+/** What people wrote: a node's reason, which the server quotes, and the name of a reservation. */
+const USERS_TEXT = /"[^]*?"(?=[),;]| on |$)|[Rr]eservation[ =]\S+/;
+
+const TIME_IN_TEXT = new RegExp(`${USERS_TEXT.source}|${TIME.source}`, "g");
 
 /** @type {Intl.DateTimeFormat | null} It writes YYYY-MM-DD HH:MM:SS. */
 let clusterFormat = null;
@@ -28,7 +33,10 @@ function usecOfClusterTime(format, date, time) {
   return Number.isNaN(wall) ? 0 : 1000 * (wall - offsetAt(wall - offsetAt(wall)));
 }
 
-/** @param {string | null | undefined} text @param {number} nowUsec the time of its reply; without it, only times with a date are converted */
+/**
+ * @param {string | null | undefined} text a date or a sentence of the server's, never a value that a user or a program gave
+ * @param {number} nowUsec the time of its reply; without it, only times with a date are converted
+ */
 export function inBrowserZone(text, nowUsec = 0) {
   const format = clusterFormat;
   if (!text || !format) return text || "";
@@ -37,7 +45,7 @@ export function inBrowserZone(text, nowUsec = 0) {
       const usec = usecOfClusterTime(format, date, minute + (second || ":00"));
       return usec ? dateTime(usec).slice(0, second ? 19 : 16) : whole;
     }
-    const usec = nowUsec && usecOfClusterTime(format, format.format(nowUsec / 1000).slice(0, 10), `${clock}:00`);
+    const usec = clock && nowUsec && usecOfClusterTime(format, format.format(nowUsec / 1000).slice(0, 10), `${clock}:00`);
     if (!usec) return whole;
     const isToday = dateTime(usec).slice(0, 10) === dateTime(nowUsec).slice(0, 10);
     return `${word} ${dateTime(usec).slice(isToday ? 11 : 0, 16)}`;

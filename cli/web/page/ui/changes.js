@@ -16,11 +16,18 @@ export function changeSubject({ object, name, job_id: id, job_user: user, job_na
   return [`${object} `, label, user && h("span", { class: "muted" }, ` (${[user, jobName].filter(Boolean).join(", ")})`)];
 }
 
+/** @param {EventChange["settings"][number]} setting @param {string | null} value */
+function settingText({ name, is_time: isTime }, value) {
+  if (value === null) return "unset";
+  if (isTime) return inBrowserZone(value);
+  return name === "State" && GPU_STATES.get(value) || value;
+}
+
 /** @param {EventChange} change */
-export const changeSettings = (change) => change.settings.map(({ name, value, old }) => h("span", { class: "setting" },
-  h("span", { class: "muted" }, `${name} `),
-  old !== undefined && [h("del", {}, old === null ? "unset" : inBrowserZone(old)), " → "],
-  value === null ? "unset" : inBrowserZone(name === "State" && GPU_STATES.get(value) || value)));
+export const changeSettings = (change) => change.settings.map((setting) => h("span", { class: "setting" },
+  h("span", { class: "muted" }, `${setting.name} `),
+  setting.old !== undefined && [h("del", {}, settingText(setting, setting.old)), " → "],
+  settingText(setting, setting.value)));
 
 /** @param {StateChange} change */
 const describeCause = ({ event, user }) => eventTitle(event) + (user ? ` by ${user}` : "");

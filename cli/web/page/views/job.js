@@ -15,7 +15,6 @@ import { entryLink, jobLink, nodesLink } from "../ui/links.js";
 import { badge, card, command, facts, heading, IDLE_GPU_MARKS, nameSearchHint } from "../ui/parts.js";
 import { Suspects, jobSuspicions } from "../ui/suspects.js";
 import { TraceCard } from "../ui/trace.js";
-import { inBrowserZone } from "../zone.js";
 import { endedReplicasCard, loadEndedReplicas, replicasCard } from "./job_replicas.js";
 import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
 import { obstaclesCard, phasesNotice, stoppedNotice, waitCard } from "./job_wait.js";
@@ -93,7 +92,7 @@ function summaryCard(reply, why) {
     ["Lost work", why && lostWork(why)],
     ["Ended", job.end_usec && dateTime(job.end_usec)],
     ["Ended with", job.start_usec && job.end_usec && exitStatus(reply)],
-    ["Last failure", why && inBrowserZone(why.last_failure)],
+    ["Last failure", why && why.last_failure],
   ]));
 }
 

@@ -5,7 +5,6 @@ import { NONE, SECOND, count, dateTime, duration, exitStatus, memory } from "../
 import { h, svg } from "../ui/dom.js";
 import { nodesLink } from "../ui/links.js";
 import { badge, card, clipped, facts, legend, pager, swatch, table } from "../ui/parts.js";
-import { inBrowserZone } from "../zone.js";
 
 const GPU_PAGE_SIZE = 32;
 const NOT_MEASURED = "not measured";
@@ -19,7 +18,7 @@ export const runsCard = ({ runs, meta }, chosen) => runs.length > 0 && card("Run
     h("a", { href: linkWith({ run: run.run, offset: null }), title: "Show its steps and GPU use" }, `Run ${run.run}`), " ", badge(run.state), " ",
     h("span", { class: "muted" }, `${dateTime(run.start_usec)} for ${duration((run.end_usec || meta.as_of.now_usec) - run.start_usec)} on `),
     nodesLink(run.nodes),
-    h("p", {}, inBrowserZone(run.text, meta.as_of.now_usec))))));
+    h("p", {}, run.text)))));
 
 /**
  * A bar for each interval, from 0 to 100%. The background shows where nothing was measured.

@@ -55,6 +55,7 @@ export function obstaclesCard(why) {
     zoneNote(why),
     idle && h("p", {}, inBrowserZone(idle, nowUsec)),
     h("ul", { id: "obstacles", class: "obstacles" }, obstacles.map((obstacle) => describeObstacle(obstacle, nowUsec))),
+    why.search_cut && h("p", { id: "search-cut", class: "notice warn" }, "The search was cut short, so some of these jobs may not be in its way."),
     policy && h("p", { class: "muted" }, policy),
     h("p", { class: "muted" }, `To try changes on the scheduler, run: muster why ${job.job_id} --what-would-help`));
 }
