@@ -180,10 +180,15 @@ static void narrow_query(struct cli *c, const struct cli_args *args, const char 
 	ask->has_slim = ask->slim = cli_args_has(args, OPT_share_Users);
 }
 
+static bool is_quota_column(const struct cli_column *column)
+{
+	return strncmp(column->name, "Quota", strlen("Quota")) == 0;
+}
+
 static bool shows_quotas(const struct cli_format *format)
 {
 	for (size_t i = 0; i < format->count; i++)
-		if (strncmp(format->item[i].column->name, "Quota", strlen("Quota")) == 0)
+		if (is_quota_column(format->item[i].column))
 			return true;
 	return false;
 }
@@ -258,7 +263,6 @@ static void put_share(struct mu_json *j, struct cli *c, const Mu__ShareRow *s, c
 {
 	const Mu__Limits *l = s->limits;
 
-	json_object(j, NULL);
 	json_number(j, "id", s->id);
 	json_text(j, "cluster", c->conf.cluster);
 	json_text(j, "name", is_user(s) ? s->user : s->account);
@@ -281,7 +285,16 @@ static void put_share(struct mu_json *j, struct cli *c, const Mu__ShareRow *s, c
 	json_array(j, "type");
 	json_text(j, NULL, is_user(s) ? "USER" : "ASSOCIATION");
 	json_array_end(j);
-	json_object_end(j);
+}
+
+/* For a row of add_private_quotas. */
+static void put_private_share(struct mu_json *j, struct cli *c, const Mu__ShareRow *s)
+{
+	json_text(j, "cluster", c->conf.cluster);
+	json_text(j, "name", s->account);
+	json_array(j, "type");
+	json_text(j, NULL, "ASSOCIATION");
+	json_array_end(j);
 }
 
 /* Of a row, the account above: rows come with parents before their children. */
@@ -300,7 +313,9 @@ static const char *parent_of(void *const *rows, size_t at)
 	return "";
 }
 
-static int print_json(struct cli *c, const struct cli_args *args, const char *users, void *const *rows, size_t n)
+/* The rows from FIRST_PRIVATE on are those of add_private_quotas. */
+static int print_json(struct cli *c, const struct cli_args *args, const char *users, void *const *rows, size_t n,
+		      size_t first_private)
 {
 	struct cli_model m = {0};
 	int64_t total = 0;
@@ -312,8 +327,16 @@ static int print_json(struct cli *c, const struct cli_args *args, const char *us
 		const Mu__ShareRow *s = rows[i];
 
 		total += s->depth && s->shares != 2147483647u ? s->shares : 0;
-		if (wanted(args, users, s))
+		if (!wanted(args, users, s))
+			continue;
+		json_object(&m.json, NULL);
+		if (i < first_private)
 			put_share(&m.json, c, s, parent_of(rows, i));
+		else
+			put_private_share(&m.json, c, s);
+		if (cli_args_has(args, OPT_share_quota))
+			mu_quota_json(&m.json, "quotas", s->quota, s->n_quota);
+		json_object_end(&m.json);
 	}
 	json_array_end(&m.json);
 	json_number(&m.json, "total_shares", total);
@@ -359,6 +382,25 @@ static int add_private_quotas(struct cli *c, Mu__ShareRow ***rows, size_t *count
 	return 0;
 }
 
+GET(nothing)
+{
+	(void)c;
+	(void)out;
+}
+
+/* Empties the columns that the rows of add_private_quotas lack, so that a hidden figure does not show as zero. */
+static void blank_private_columns(struct cli_format *format, struct mu_arena *arena)
+{
+	for (size_t i = 0; i < format->count; i++) {
+		struct cli_column column = *format->item[i].column;
+
+		if (is_quota_column(&column) || column.get == get_account || column.get == get_cluster)
+			continue;
+		column.get = get_nothing;
+		format->item[i].column = mu_arena_dup(arena, &column, sizeof column);
+	}
+}
+
 static int run(struct cli *c, const struct cli_args *args, bool first)
 {
 	struct cli_acct_style style = {0};
@@ -400,12 +442,12 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	if (cli_args_has(args, OPT_mgr_parsable) || cli_args_has(args, OPT_mgr_parsable2))
 		style =
 		    (struct cli_acct_style){.delimiter = "|", .trail = cli_args_has(args, OPT_mgr_parsable)};
-	if (cli_model_wanted(args))
-		return print_json(c, args, users, rows, n);
-	bool only_quotas = cli_args_has(args, OPT_share_quota) && !cli_args_has(args, OPT_share_format);
+	size_t first_private = n;
 
-	if (only_quotas && add_private_quotas(c, (Mu__ShareRow ***)&rows, &n, &err))
+	if (cli_args_has(args, OPT_share_quota) && add_private_quotas(c, (Mu__ShareRow ***)&rows, &n, &err))
 		return cli_failed(c, &err);
+	if (cli_model_wanted(args))
+		return print_json(c, args, users, rows, n, first_private);
 	if (c->verbose)
 		say_asked(c, args);
 	if (!cli_args_has(args, OPT_mgr_noheader))
@@ -417,6 +459,8 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 		Mu__ShareRow row = *(Mu__ShareRow *)rows[i];
 		struct cli_cell cell = {.share = &row, .cluster = c->conf.cluster, .arena = &c->arena};
 
+		if (i == first_private)
+			blank_private_columns(&format, &c->arena);
 		while (indent && above[indent - 1] >= row.depth)
 			indent--;
 		if (!wanted(args, users, &row))

@@ -250,6 +250,10 @@ def test_quota_privacy(t):
     api = rest.Client(rest.serve(c), rest.token_of(c, USER))
     equal([(row["account"], row["used"]) for row in api.get(MUSTER + "quotas").ok()["quotas"]], [("own", None)], "the visible quotas")
     equal(c.run("sshare", "--quota", "-nP", user=USER).ok().out, "own|gres/gpu=1|gres/gpu=1||||\n", "the quotas that sshare shows")
+    equal(c.run("sshare", "--quota", "-nP", "-o", "Account,RawUsage,QuotaTRES", user=USER).ok().out, "own||gres/gpu=1\n", "with --format")
+    shares = json.loads(c.run("sshare", "--quota", "--json", user=USER).ok().out)["shares"]["shares"]
+    equal([(row["name"], "usage" in row, [(each["quota"], each["used"]) for each in row["quotas"]]) for row in shares],
+          [("own", False, [(1, None)])], "with --json")
     wait_for_scripts(c)
     owner = gpu_job(c, "rival", 2)
     wait_for_field(c, owner, "State", "RUNNING")
