@@ -40,8 +40,11 @@ def test_why_between_releases(t: Test) -> None:
     check("is expected to start at" in str(expected[2]), "the first pending job has no start: %s", expected[2])
     equal(answers(c, new, jobs, moment), expected, "the new command with the previous controller")
     upgrades.upgrade(c, "c1", new)
-    equal(answers(c, old, jobs, moment), expected, "the previous command with the new controller")
-    equal(answers(c, new, jobs, moment), expected, "the new command with the new controller")
+    upgraded = answers(c, new, jobs, moment)
+    equal(answers(c, old, jobs, moment), upgraded, "the previous command with the new controller")
+    equal(upgraded[:-2], expected[:-2], "the answers about the other jobs")
+    # The previous release also names job 3, without which the last job would start no sooner.
+    check("waits behind job 2, which" in str(upgraded[-2]), "the answer about the last job: %s", upgraded[-2])
     upgrades.install(c, new)
     c.run("scancel", "-u", USER).ok()
     wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
