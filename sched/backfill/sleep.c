@@ -26,6 +26,9 @@ static bool only_jobs_have_come(const struct sch_state *st)
 
 	if (!st->config.backfill || cluster->cursor || !cluster->examined_pos || window_has_moved)
 		return false;
+	/* A new job also brings the limits of minutes up to date. They count whole seconds. */
+	if (st->accounts.timed && cluster->limits_usec / SCH_USEC != cluster->examined_usec / SCH_USEC)
+		return false;
 	/* A plan on shared GPUs can be good when it is made, and have to move in the next cycle. */
 	return cluster->change_pos <= cluster->examined_pos && !sch__has_shared_gpus(st);
 }
