@@ -8,10 +8,13 @@
 #include "sched/backfill/setup.h"
 #include "sched/policy/priority.h"
 #include "sched/record/intern.h"
+#include "sched/select/choose.h"
 #include "sched/select/filter.h"
+#include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
+#include "sched/state/room.h"
 
 /* The least that the job needs of each of its nodes. */
 static struct sch_pick least_pick(const struct sch_shape *shape)
@@ -100,6 +103,37 @@ void sch__refusal_init(const struct sch_state *st, const struct sch_job *job, co
 	ret->p.resv = requested_reservation(c, job, ret->p.limit_sec);
 	c->observer = &ret->observer;
 	sch__report_search(c, &scope, &ret->p);
+}
+
+bool sch__demand_when_idle(const struct sch_refusal *refusal, struct sch_demand *ret)
+{
+	const struct sch_cycle *c = &refusal->cycle;
+	const struct sch_request *request = refusal->p.request;
+	struct sch_need need = request->need;
+	uint64_t steps = 0;
+
+	if (request->code)
+		return false;
+	if (need.shape->nodes_max > request->least.nodes)
+		need.max_nodes = request->least.nodes;
+	uint32_t count =
+	    sch__choose_when_idle(c->st, &need, &request->nodes, &request->required, &steps, c->pick);
+
+	if (!count)
+		return false;
+	Mu__AllocNode **rows = mu_arena_reserve(c->arena, count * sizeof(void *));
+
+	for (uint32_t i = 0; i < count; i++) {
+		struct sch_pick pick = c->pick[i];
+		struct sch_room idle;
+
+		pick.optional_cpus = 0;
+		sch__room_init(&idle, pick.node);
+		rows[i] = sch__cut(&need, &pick, &idle, c->arena);
+		sch__room_free(&idle, pick.node);
+	}
+	sch__demand_rows(c->st, refusal->p.job, need.part, rows, count, ret);
+	return true;
 }
 
 void sch__refusal_done(struct sch_refusal *refusal)

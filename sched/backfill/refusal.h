@@ -19,6 +19,8 @@ struct sch_refusal {
 /* Costs a part of a cycle, and a test of each node. Memory is ARENA's, but RET needs sch__refusal_done. */
 void sch__refusal_init(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
 		       struct mu_arena *arena, struct sch_refusal *ret);
+/* What the job would hold if all nodes were idle, on as few as it accepts. False if it would not fit even then. */
+bool sch__demand_when_idle(const struct sch_refusal *refusal, struct sch_demand *ret);
 void sch__refusal_done(struct sch_refusal *refusal);
 
 #endif

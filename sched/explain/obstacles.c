@@ -386,6 +386,23 @@ static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 	add_jobs_ahead_at_limit(o, b, row);
 }
 
+/* The job has no nodes now. In the forecast it gets some, and a limit refuses it there for good. */
+static void add_later_limit(struct sch_obstacles *o, const struct sch_refusal *refusal)
+{
+	uint32_t reason = o->run->last_reason;
+	struct sch_blame blame[LIMITS_MAX];
+	struct sch_demand demand;
+
+	if (o->run->order || !reason || sch__is_about_nodes(reason) ||
+	    !sch__demand_when_idle(refusal, &demand))
+		return;
+	size_t count = sch__limit_blame(o->st, o->job, o->part, &demand, blame, LIMITS_MAX);
+
+	for (size_t i = 0; i < count; i++)
+		if (blame[i].never && blame[i].reason == reason)
+			add_limit(o, &blame[i]);
+}
+
 static void add_limits(struct sch_obstacles *o, const struct sch_refusal *refusal)
 {
 	struct sch_blame blame[LIMITS_MAX];
@@ -396,8 +413,12 @@ static void add_limits(struct sch_obstacles *o, const struct sch_refusal *refusa
 
 	for (size_t i = 0; i < count; i++)
 		add_limit(o, &blame[i]);
-	if (count || refusal->outcome != SCH_OVER_LIMIT)
+	if (count)
 		return;
+	if (refusal->outcome != SCH_OVER_LIMIT) {
+		add_later_limit(o, refusal);
+		return;
+	}
 	/* Whole cores and nodes can be more than the job asked for, and limits count them. Other nodes might do. */
 	count = sch__limit_blame(o->st, o->job, o->part, &refusal->p.demand, blame, LIMITS_MAX);
 	for (size_t i = 0; i < count; i++) {
