@@ -172,7 +172,7 @@ def test_clone_beside_its_node(t):
     running = Job(c, "running", "--no-requeue")
     start_clone(t, c, "n1")
     wait_until("the drain", 30, lambda: "Two hosts" in node_line(c, "n1"))
-    check(re.search(r"localhost \(boot \w+\) is registered, 127.0.0.1 \(boot \w+\) is refused", node_line(c, "n1")), "the reason")
+    check(re.search(r"127.0.0.1 \(boot (\w+)\) is registered, 127.0.0.1 \(boot (?!\1)\w+\) is refused", node_line(c, "n1")), "the reason")
     wait_until("the condition", 30, lambda: "node n1: Two hosts" in doctor(c))
     check(running.first_run_is_alive(), "the running job was killed")
     c.stop("clone")
