@@ -32,6 +32,7 @@ def generate_small(seed, checks, without=()):
     last = site.jobs[-1].submitted
     if "services" in checks:
         services.plan(history, seed, last + DAY // 2)
+        services.plan_gap(history, seed, last + DAY // 2)
     lines = ["check activity " + " ".join(checks), *layout.setup_lines(site)]
     for time in sorted(draw.rng.randint(1, last + HOUR) for _ in range(4 * draw.has("interventions"))):
         lines += [*history.advance(time), *administrators.intervene(history)]

@@ -57,3 +57,18 @@ def plan(history, seed, until):
     history.later(0, f"try part {history.site.partitions[0].name} AllowServices=YES")
     for number in range(draw.rng.randint(1, 3)):
         plan_service(dataclasses.replace(history, draw=draw), f"service{number}", until)
+
+
+def plan_gap(history, seed, until):
+    """Plans for half of the sites a service whose only replica leaves no room for a successor, and so is replaced in place."""
+    draw = copy.copy(history.draw)
+    draw.rng = random.Random(f"gap {seed}")
+    if draw.chance(0.5):
+        return
+    user, begin = dataclasses.replace(history, draw=draw).user(), draw.rng.randrange(until)
+    partition = history.site.partitions[0].name
+    submit = f"try submit user={user} -p{partition} -wn1 --exclusive -t120 --allow-gap --server={draw.rng.randint(1, 600)}"
+    history.later(0, f"try part {partition} AllowServices=YES")
+    history.later(begin, f"{submit} as=single --job-name=single --replicas=1")
+    history.later(min(begin + HOUR, until), f"{submit} --replace=single")
+    history.later(min(begin + 4 * HOUR, until), f"try cancel $single user={user}")
