@@ -210,6 +210,8 @@ bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_a
 {
 	struct mu_err why = {0};
 	bool *keep;
+	if (j->errands & SCH_ERRANDS_BEFORE) /* A job that is still being configured cannot shrink. */
+		return false;
 	if (sch__is_left(j, a) || (a == j->run->alloc && !survives_first_node(ev->st, j)) ||
 	    !sch__spec_open(j->spec, ev->arena)->no_kill || j->state != JOB_RUNNING ||
 	    sch__shrink_check(ev, j, j->run->alloc_count, NULL, &keep, &why))
