@@ -15,6 +15,7 @@ def answers(c: Cluster, build: str, jobs: list[int], moment: str) -> list[object
     for job in jobs:
         reply = json.loads(why(job, "--json=2"))
         del reply["meta"]
+        reply.pop("search_cut", None)
         for name in ("steps", "step_count"):
             reply["story"].pop(name, None)
         check("in total" in why(job, "--verbose"), "the verbose text of job %d lacks its wait", job)
