@@ -123,7 +123,7 @@ class Site(Cluster):
 def ask_with_munge(c, body):
     """The Reply of c1 to the Request BODY with root's MUNGE credential."""
     c1 = local.describe(c.c, "c1")
-    with TlsPeer((c1["addr"], c1["port"])) as peer:
+    with TlsPeer((c1["addr"], c1["port"]), namespace=local.netns_name(c.c, "n1")) as peer:
         return peer.greet().request(body, peer.munge_credential(c.munge.socket))
 
 

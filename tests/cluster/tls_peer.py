@@ -35,7 +35,7 @@ def key_options(secret_path, folder):
 class TlsPeer(wire.Peer):
     """Shows the key in the file SECRET_PATH, if any. `log` is the report of gnutls-cli. Raises Refused if the handshake fails."""
 
-    def __init__(self, address, secret_path=None, version="1.3"):
+    def __init__(self, address, secret_path=None, version="1.3", namespace=None):
         self.unix, self.count = False, 0
         self.folder = tempfile.TemporaryDirectory()
         folder = pathlib.Path(self.folder.name)
@@ -46,6 +46,8 @@ class TlsPeer(wire.Peer):
         words = ["gnutls-cli", "--port", str(address[1]), address[0], "--priority", priority, "--no-ca-verification",
                  "--disable-sni", "--print-cert", "--logfile", os.ttyname(log), "--keymatexport", "EXPORTER-Channel-Binding",
                  "--keymatexportsize", "32", *(key_options(secret_path, folder) if secret_path else ())]
+        if namespace:
+            words = ["ip", "netns", "exec", namespace, *words]
         with theirs:
             self.child = subprocess.Popen(words, stdin=theirs, stdout=theirs, stderr=log)
         os.close(log)
