@@ -143,6 +143,13 @@ def check_users_text(b, c):
     c.run("scontrol", "update", "nodename=n1", "state=resume").ok()
 
 
+def check_settings_zone(b):
+    """The times in a request's settings change their zone too, but a comment does not."""
+    text = b.script("return import('./zone.js').then(m => m.inBrowserZone(arguments[0]))",
+                    "(StartTime=2036-01-01T09:30:00, EndTime=2036-01-01T10:30:00, Comment=2036-01-01T09:30:00)")
+    check(re.fullmatch(r"\(StartTime=[\d-]+ [\d:]+, EndTime=[\d-]+ [\d:]+, Comment=2036-01-01T09:30:00\)", text), "the times in %s", text)
+
+
 def check_cut_search(b):
     """Only a long queue cuts the search short, so the reply is made up."""
     why = {"job": {"job_id": 1}, "meta": {"as_of": {"now_usec": 1}}, "summary": "It waits.", "utc_offset_sec": 0,
@@ -164,6 +171,7 @@ def check_job_page(b, c):
     c.run("scancel", job).ok()
     b.wait_for(".notice", "It was cancelled at ", " by root.")
     check_users_text(b, c)
+    check_settings_zone(b)
     check_cut_search(b)
     b.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": ZONE})
 

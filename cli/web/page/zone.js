@@ -2,8 +2,11 @@
 
 import { dateTime } from "./format.js";
 
-/** The forms of mu_date_print and why_print_clock. A time without a date is of the same day as the reply. */
-const TIME = /(?<![^ (])(\d{4}-\d\d-\d\d)T(\d\d:\d\d)(:\d\d)?(?![\w-])|\b(at|by|until|is|deadline,) (\d\d:\d\d)(?![\d:])/;
+/**
+ * The forms of mu_date_print and why_print_clock. A time without a date is of the same day as the reply.
+ * A date can also be the value of a setting, as in StartTime=.
+ */
+const TIME = /(?<=^|[ (]|[ (](?:\w+Time|Deadline)=)(\d{4}-\d\d-\d\d)T(\d\d:\d\d)(:\d\d)?(?![\w-])|\b(at|by|until|is|deadline,) (\d\d:\d\d)(?![\d:])/;
 
 /** What people wrote: a node's reason, which the server quotes, and the name of a reservation. */
 const USERS_TEXT = /"[^]*?"(?=[),;]| on |$)|[Rr]eservation[ =]\S+/;
