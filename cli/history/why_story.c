@@ -241,6 +241,11 @@ static void put_cause(struct cli *c, struct mu_json *j, const char *name, const 
 	json_object_end(j);
 }
 
+static const char *job_label(struct cli *c, const Mu__WaitJob *job)
+{
+	return job->id ? job->id : mu_arena_printf(&c->arena, "%u", job->job);
+}
+
 static void put_parts(struct cli *c, struct mu_json *j, const char *name, const Mu__WhyRow *why,
 		      Mu__WaitPart *const *parts, size_t count)
 {
@@ -257,6 +262,7 @@ static void put_parts(struct cli *c, struct mu_json *j, const char *name, const 
 		json_unsigned(j, "pos", parts[i]->pos);
 		why_put_text(j, "text", details_text(c, why, parts[i]));
 		why_put_number(j, "job_id", o && o->n_job, o && o->n_job ? o->job[0]->job : 0);
+		why_put_text(j, "id", o && o->n_job ? job_label(c, o->job[0]) : NULL);
 		put_cause(c, j, "origin", why, main_part ? main_part->origin : NULL);
 		json_object_end(j);
 	}

@@ -3,7 +3,7 @@ import time
 
 import rest
 from browser import Browser
-from harness import USER, check, equal, test, wait_until
+from harness import USER, check, equal, local, test, wait_until
 from test_explain import ADMIN, OPERATOR, OTHER, has, wait_running, with_roles
 from test_page import MARKUP, check_layout, log_in
 from why_claims import answer, check_division, check_same_start, moment
@@ -210,6 +210,19 @@ def test_story_on_page(t):
     b.wait_for("#causes", "its team's jobs and limits", "n1 was taken out of service by " + ADMIN, MARKUP, "this job was held")
     check_layout(b, "story")
     act(c, "scancel -u %s,%s" % (USER, OTHER))
+
+
+@test(sizes="ci full", build="plain", prolog=False, seconds=300)
+def test_story_names_task(t):
+    c = t.cluster(controllers=1, nodes=1, web=True)
+    array = c.sbatch("--array=1-3", "--wrap", "test $SLURM_ARRAY_TASK_ID != 2", user=USER)
+    job = c.sbatch("-d", "afterok:%d" % array, "--wrap", "true", user=USER)
+    wait_until("the task's failure", 60, lambda: "Never" in c.run("squeue", "-hj", job, "-o%r").ok().out)
+    b = Browser(t.dir + "/browser")
+    t.after.append(b.close)
+    b.driver.get(local.web_url(c.c) + "/#/job/%d" % job)
+    log_in(b, c)
+    b.wait_for("#causes .blockers", "%d_2" % array)
 
 
 @test(sizes="ci full", prolog=False)

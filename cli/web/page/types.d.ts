@@ -140,7 +140,8 @@ interface WaitPeriod { from_usec: number; to_usec: number | null; reason: string
 interface RunPhase { phase: string; text: string }
 interface WaitEvent { text: string; job_id: number | null; event: EventId }
 interface WaitPart {
-  cause: string; label: string; from_usec: number; usec: number; pos: number; text: string | null; job_id: number | null; origin: WaitEvent | null;
+  cause: string; label: string; from_usec: number; usec: number; pos: number; text: string | null; job_id: number | null; id: string | null;
+  origin: WaitEvent | null;
 }
 interface WaitStory { shares: WaitPart[]; timeline: WaitPart[] }
 interface WhyReply extends Reply {

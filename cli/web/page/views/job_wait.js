@@ -101,7 +101,7 @@ export function waitCard({ job, story, meta, waited_usec: total }) {
         ],
         kind: "text",
       },
-      { label: "Blocking job", cell: (share) => (share.job_id ? blockerLinks([share.job_id], 0) : NONE) },
+      { label: "Blocking job", cell: (share) => (share.job_id ? blockerLinks([share.job_id], 0, {}, [share.id || ""]) : NONE) },
       {
         label: "From",
         cell: ({ pos, from_usec: from }) => h("a", { href: linkWith({ at: atEntry(pos, from) }), title: "See the obstacles at that moment" }, dateTime(from)),
