@@ -93,6 +93,8 @@ def check_page(c, begin, end):
     reply = client.get("/muster/v1/usage?from=%d&to=%d&series=%d,%d,%d" % (begin, end, begin, begin + 1, end)).ok()
     expected = along_tree(expected_cpu_seconds())
     equal({(line["account"], line["user"]): line["cpu_sec"] for line in reply["tree"]}, expected, "the page's tree")
+    equal(reply["maintenance"]["cpu_sec"], sum(cpus * SECONDS for _, _, cpus, _, counts, _ in RESERVATIONS if not counts),
+          "the charges that are not Allocated")
     each_second = expected["root", ""] // SECONDS
     equal((reply["cpu_series"], reply["gpu_series"]), ([each_second, each_second * (SECONDS - 1)], [1, SECONDS - 1]), "the page's series")
 

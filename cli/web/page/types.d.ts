@@ -172,7 +172,7 @@ interface Usage { account: string; user: string; jobs: number; cpu_sec: number; 
 interface UsageBranch extends Usage { is_user: boolean; parent: string; depth: number }
 interface UsageReply extends Reply {
   has_capacity: boolean; ancestors: string[]; tree: UsageBranch[]; offset: number; total: number; cpu_series: number[]; gpu_series: number[];
-  allocated: Usage; capacity: Usage; down: Usage; account_count: number; accounts: Usage[]; users: Usage[];
+  allocated: Usage; capacity: Usage; down: Usage; maintenance: Usage; account_count: number; accounts: Usage[]; users: Usage[];
 }
 
 type IdleGpuMark = "warned" | "preemptible" | "preempted" | "reported";

@@ -21,18 +21,22 @@ const accountName = (usage) => usage.account || "(no account)";
 const accountLink = (account) => h("a", { href: linkWith({ account: account === "root" ? null : account, offset: null }) }, account);
 
 /** @param {UsageReply} reply */
-function totalTiles({ allocated, capacity, down, has_capacity: hasCapacity, ancestors }) {
+function totalTiles({ allocated, maintenance, capacity, down, has_capacity: hasCapacity, ancestors }) {
   const share = (/** @type {number} */ part, /** @type {number} */ whole) => hasCapacity && whole > 0 && `${percent(part, whole)} of capacity`;
   /** @type {[string, Child, Child?][]} */
   const items = [];
+  const cpuSec = allocated.cpu_sec - maintenance.cpu_sec;
+  const gpuSec = allocated.gpu_sec - maintenance.gpu_sec;
   if (capacity.gpu_sec || allocated.gpu_sec) {
-    items.push(["GPU-hours allocated", hours(allocated.gpu_sec), share(allocated.gpu_sec, capacity.gpu_sec)],
-      ["GPU-hours held but idle", hours(allocated.idle_gpu_sec), `${percent(allocated.idle_gpu_sec, allocated.gpu_sec)} of allocated`]);
+    items.push(["GPU-hours allocated", hours(gpuSec), share(gpuSec, capacity.gpu_sec)],
+      ["GPU-hours held but idle", hours(allocated.idle_gpu_sec), `${percent(allocated.idle_gpu_sec, gpuSec)} of allocated`]);
   }
   if (capacity.gpu_sec && !ancestors.length) items.push(["GPU-hours down or drained", hours(down.gpu_sec), share(down.gpu_sec, capacity.gpu_sec)]);
   if (allocated.energy_joules) items.push(["GPU energy", `${kilowattHours(allocated.energy_joules)} kWh`]);
-  return tiles([...items, ["CPU-hours allocated", hours(allocated.cpu_sec), share(allocated.cpu_sec, capacity.cpu_sec)],
-    ["Runs started", count(allocated.jobs)]]);
+  items.push(["CPU-hours allocated", hours(cpuSec), share(cpuSec, capacity.cpu_sec)]);
+  if (maintenance.gpu_sec) items.push(["GPU-hours idle in maintenance", hours(maintenance.gpu_sec), "charged, but not allocated"]);
+  if (maintenance.cpu_sec) items.push(["CPU-hours idle in maintenance", hours(maintenance.cpu_sec), "charged, but not allocated"]);
+  return tiles([...items, ["Runs started", count(allocated.jobs)]]);
 }
 
 /** @param {UsageReply} reply @param {ReturnType<divide>} division */
