@@ -2,19 +2,8 @@
 #include "cli/doctor/services.h"
 
 #include "cli/history/services.h"
-#include "proto/value/service.h"
 
-enum { NAMED_MAX = 10, SHORT_SEC = 900, USEC = 1000000 };
-
-/* Replicas are missing for a while in every turn, and whenever a service grows. */
-static bool is_in_trouble(const struct doctor *d, const struct cli_service *s)
-{
-	int64_t lasted_usec = d->cli->now_usec - s->job->service->condition_usec;
-
-	if (s->condition == MU_CONDITION(DEGRADED))
-		return s->job->service->condition_usec && lasted_usec >= SHORT_SEC * (int64_t)USEC;
-	return s->condition == MU_CONDITION(DOWN);
-}
+enum { NAMED_MAX = 10 };
 
 void doctor_check_services(struct doctor *d)
 {
@@ -25,7 +14,8 @@ void doctor_check_services(struct doctor *d)
 	if (!d->active || cli_services_fetch(d->cli, NULL, &all, &(struct mu_err){0}) || !all.count)
 		return;
 	for (const struct cli_service *s = all.service; s < all.service + all.count; s++) {
-		if (!is_in_trouble(d, s) || ++troubled > NAMED_MAX)
+		if (!cli_service_is_in_trouble(s->job, s->condition, d->cli->now_usec) ||
+		    ++troubled > NAMED_MAX)
 			continue;
 		report_warning(
 		    &d->report, CHECK_SERVICES, "service %u (%.80s) of %s %s: %u of %u replicas are ready",

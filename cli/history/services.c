@@ -149,3 +149,14 @@ int cli_service_fetch(struct cli *c, uint32_t id, struct cli_service *ret, struc
 	}
 	return mu_fail(err, MU_EJOBID, "service %u has ended", id);
 }
+
+/* Replicas are missing for a while in every turn, and whenever a service grows. */
+bool cli_service_is_in_trouble(const Mu__JobRow *job, Mu__ServiceCondition condition, int64_t now_usec)
+{
+	const int64_t short_usec = 900 * INT64_C(1000000);
+	int64_t since_usec = job->service->condition_usec;
+
+	if (condition == MU_CONDITION(DEGRADED))
+		return since_usec && now_usec - since_usec >= short_usec;
+	return condition == MU_CONDITION(DOWN);
+}

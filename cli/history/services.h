@@ -22,5 +22,7 @@ struct cli_services {
 int cli_services_fetch(struct cli *c, const uint32_t *uid, struct cli_services *ret, struct mu_err *err);
 /* Finds the service with this ID. MU_EJOBID if it has ended or is hidden from the caller. */
 int cli_service_fetch(struct cli *c, uint32_t id, struct cli_service *ret, struct mu_err *err);
+/* Whether the service JOB, which is in CONDITION, is down or has lacked replicas for long. It does not block. */
+bool cli_service_is_in_trouble(const Mu__JobRow *job, Mu__ServiceCondition condition, int64_t now_usec);
 
 #endif

@@ -14,6 +14,8 @@ def test_page_services(t):
     b.driver.get(local.web_url(c.c) + "/#/jobs")
     log_in(b, c, USER)
     b.wait_for("main", "llm", "Down")
+    b.go("/attention")
+    b.wait_for("#attention", f"Service {job} (llm) of {USER} is down.")
     b.go(f"/job/{job}")
     b.wait_for("#replicas", "The service is down")
     b.wait_for("#ended-replicas", "FAILED")

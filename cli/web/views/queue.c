@@ -12,12 +12,14 @@
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/history/job_group.h"
+#include "cli/history/services.h"
 #include "cli/web/views/common.h"
 #include "cli/web/views/gpu_use.h"
 #include "cli/web/views/job_json.h"
 #include "cli/web/views/search.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
+#include "proto/value/service.h"
 #include "proto/value/states.h"
 
 enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };
@@ -66,6 +68,7 @@ struct queue {
 	struct mu_map reasons;	/* reason -> uint64_t count of pending jobs */
 	size_t unfinished;	/* with ended: so many entries came from the queue */
 	uint64_t running, pending;
+	struct mu_buf troubled; /* the packed rows of services in trouble, as struct mu_view */
 	bool malformed;
 };
 
@@ -80,6 +83,7 @@ static void queue_done(struct queue *q)
 	mu_arena_free(&q->scratch);
 	mu_buf_free(&q->entries);
 	mu_buf_free(&q->holders);
+	mu_buf_free(&q->troubled);
 	mu_map_clear(&q->group_of);
 	mu_map_clear(&q->reasons);
 }
@@ -205,6 +209,17 @@ static bool is_selected(const struct queue *q, const Mu__JobRow *job)
 	return view_search_matches(&q->search, job);
 }
 
+static void note_troubled_service(struct queue *q, const Mu__JobRow *job, struct mu_view row)
+{
+	bool has_condition = job->service && job->service->condition_usec && job->state == JOB_PENDING;
+
+	if (!has_condition || q->ended || q->troubled.len / sizeof row >= LIMIT_MAX ||
+	    !cli_service_is_in_trouble(job, job->service->condition, q->request->cli.now_usec))
+		return;
+	row.data = mu_arena_dup(&q->request->arena, row.data, row.len);
+	mu_buf_add(&q->troubled, &row, sizeof row);
+}
+
 static void take_job(void *arg, struct mu_view row)
 {
 	struct queue *q = arg;
@@ -214,6 +229,7 @@ static void take_job(void *arg, struct mu_view row)
 	if (!job || !is_selected(q, job))
 		return;
 	count_job(q, job);
+	note_troubled_service(q, job, row);
 	if (q->reason &&
 	    (job->state != JOB_PENDING || strcasecmp(q->reason, mu_job_reason_word(job->reason)) != 0))
 		return;
@@ -355,6 +371,19 @@ static void write_job(struct mu_json *j, struct queue *q, const struct entry *en
 	json_object_end(j);
 }
 
+static void write_troubled_services(struct mu_json *j, struct queue *q)
+{
+	const struct mu_view *rows = (const struct mu_view *)q->troubled.data;
+
+	json_array(j, "troubled_services");
+	for (size_t i = 0; i < q->troubled.len / sizeof *rows; i++) {
+		json_object(j, NULL);
+		view_job_summary(j, unpack_job(q, rows[i]), q->request->cli.now_usec);
+		json_object_end(j);
+	}
+	json_array_end(j);
+}
+
 static int write_page(struct queue *q, size_t offset, size_t limit)
 {
 	struct entry *all = (struct entry *)q->entries.data, *entries = all ? all + q->unfinished : NULL;
@@ -389,6 +418,7 @@ static int write_page(struct queue *q, size_t offset, size_t limit)
 		if (all[i].group)
 			write_job(&j, q, &all[i], &use);
 	json_array_end(&j);
+	write_troubled_services(&j, q);
 	return 0;
 }
 

@@ -17,7 +17,7 @@ const NODES_NAMED = 8;
 /** The kinds of concern, the worst first, with their severities. What an operator has drained is already known. */
 export const KINDS = {
   noLeader: "fault", controllerFault: "fault", nodeDown: "fault", suspect: "fault", gpuFault: "fault",
-  controllerWarning: "warning", nodeDrained: "warning", nodeAvoided: "warning", stuckJobs: "warning",
+  controllerWarning: "warning", nodeDrained: "warning", nodeAvoided: "warning", service: "warning", stuckJobs: "warning",
   gpuDrained: "note", idleGpus: "note",
 };
 
@@ -105,7 +105,12 @@ export function nodeConcerns(all, suspects) {
 }
 
 /** @param {QueueReply} queue sorted by idle GPUs @returns {Concern[]} */
-export function jobConcerns({ reasons, jobs }) {
+export function jobConcerns({ reasons, jobs, troubled_services: troubled }) {
+  /** @type {Concern[]} */
+  const services = troubled.map(({ job_id: id, name, user, condition }) => ({
+    kind: "service", remedy: ["Its page says why, and so does ", command(`muster why ${id}`)],
+    text: ["Service ", jobLink(id), ` (${name}) of ${user} ${condition === "Down" ? "is down" : "has lacked replicas for long"}.`],
+  }));
   /** @type {Concern[]} */
   const stuck = reasons.filter(({ reason }) => STUCK_REASONS.has(reason)).map(({ reason, count: number }) => ({
     kind: "stuckJobs", remedy: STUCK_REASONS.get(reason),
@@ -117,5 +122,5 @@ export function jobConcerns({ reasons, jobs }) {
     text: ["Job ", jobLink(id, label), ` of ${user} has left ${plural(use.idle, "GPU")} idle for ${duration(use.idle_sec * SECOND)}.`],
     remedy: "Ask its owner, or set IdleGpuTime so that waiting jobs can preempt it.",
   }]));
-  return [...stuck, ...idle];
+  return [...services, ...stuck, ...idle];
 }
