@@ -1,6 +1,6 @@
-"""A service that is down, on the web page."""
+"""A service that is down and a job on a node that does not respond, on the web page."""
 from browser import Browser
-from harness import USER, check, equal, local, test
+from harness import USER, check, equal, local, test, wait_until
 from test_page import log_in
 from test_services import cancel, service_cluster
 
@@ -27,3 +27,22 @@ def test_page_services(t):
     b.click("#ended-replicas td a")
     b.wait_for("main", f"Service {job}", "FAILED")
     equal(b.console_errors(), [], "errors in the console")
+
+
+@test(sizes="ci full", seconds=240, prolog=False)
+def test_page_silent_node(t):
+    c = t.cluster(controllers=1, nodes=2, web=True, settings={"KillWait": "1", "SlurmdTimeout": "120"})
+    jobs = [c.sbatch("-J", "on-" + node, "-w", node, "--wrap", "sleep 600", user=USER) for node in ("n1", "n2")]
+    wait_until("the starts", 60, lambda: c.run("squeue", "-ho%T").ok().out.split() == ["RUNNING"] * 2)
+    b = Browser(t.dir + "/browser")
+    t.after.append(b.close)
+    b.driver.get(local.web_url(c.c) + "/#/jobs")
+    log_in(b, c, USER)
+    c.kill("n1")
+    wait_until("the node's silence", 120, lambda: "*" in c.run("sinfo", "-hn", "n1", "-o%t").ok().out)
+    for view in ("/queue", "/jobs"):
+        b.go(view)
+        rows = b.wait_for("main tr", "on-n2", "1 node not responding")
+        equal(["on-n1" in row for row in rows if "not responding" in row], [True], "the marked rows of " + view)
+    c.start("n1")
+    c.run("scancel", *jobs).ok()

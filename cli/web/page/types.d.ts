@@ -21,7 +21,7 @@ interface Job extends JobLabel {
   reason: string; partition: string; priority: number; node_count: number; cpus: number; gpus: number; nodes: string;
   submit_usec: number; start_usec: number | null; end_usec: number | null; planned_start_usec: number | null; start_is_rough?: boolean;
   elapsed_sec: number; limit_sec: number | null; waiting: boolean; held_by_admin: boolean; restarts: number; borrowing?: boolean;
-  idle_gpus?: IdleGpuMark;
+  idle_gpus?: IdleGpuMark; nodes_not_responding?: number;
   gpu_use?: CurrentGpuUse; gpus_idle?: number; checkpoint_sec?: number; deadline?: Deadline;
   /** The ID of the service that it is, or is a replica of. */
   service?: number; condition?: string; ready?: boolean;

@@ -13,16 +13,18 @@
 #include "cli/format/column.h"
 #include "cli/history/job_group.h"
 #include "cli/history/services.h"
+#include "cli/web/views/chart.h"
 #include "cli/web/views/common.h"
 #include "cli/web/views/gpu_use.h"
 #include "cli/web/views/job_json.h"
 #include "cli/web/views/search.h"
 #include "proto/base/map.h"
 #include "proto/schema/pb.h"
+#include "proto/value/hostlist.h"
 #include "proto/value/service.h"
 #include "proto/value/states.h"
 
-enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };
+enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000, JOB_NODES_MAX = 1000000, NAMED_NODES_MAX = 1000 };
 enum order { BY_STATE, BY_ID, BY_PRIORITY, BY_SUBMIT, BY_CPUS, BY_GPUS, BY_IDLE, ORDERS };
 
 static const char *const order_names[ORDERS] = {"state", "id", "priority", "submit", "cpus", "gpus", "idle"};
@@ -68,6 +70,7 @@ struct queue {
 	struct mu_map reasons;	/* reason -> uint64_t count of pending jobs */
 	size_t unfinished;	/* with ended: so many entries came from the queue */
 	uint64_t running, pending;
+	struct mu_map silent;	/* the names of nodes that do not respond */
 	struct mu_buf troubled; /* the packed rows of services in trouble, as struct mu_view */
 	bool malformed;
 };
@@ -86,6 +89,7 @@ static void queue_done(struct queue *q)
 	mu_buf_free(&q->troubled);
 	mu_map_clear(&q->group_of);
 	mu_map_clear(&q->reasons);
+	mu_map_clear(&q->silent);
 }
 
 static int read_order(struct queue *q)
@@ -353,6 +357,58 @@ static int complete_arrays(struct queue *q, const struct entry *entries, size_t 
 	return job_group_read_tasks(&q->request->cli, ids, asked, recount_task, q, &q->request->err);
 }
 
+/* The nodes that JOB holds, in ARENA. */
+static size_t held_nodes(const Mu__JobRow *job, struct mu_arena *arena, char ***ret_names)
+{
+	size_t count = 0;
+
+	if (job->state == JOB_PENDING || mu_job_state_ended(job->state) || !job->node_list ||
+	    mu_hostlist_expand(job->node_list, JOB_NODES_MAX, arena, ret_names, &count, NULL))
+		return 0;
+	return count;
+}
+
+/* Fills q->silent for the jobs of ENTRIES. It stays empty if the caller may not see the nodes. */
+static void find_silent_nodes(struct queue *q, const struct entry *entries, size_t count)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf asked = {0};
+	Mu__Query query = view_query(MU__WHAT__WHAT_NODES);
+	Mu__NodeRow **nodes = NULL;
+	size_t total = 0;
+
+	for (size_t i = 0; i < count && !q->ended && total <= NAMED_NODES_MAX; i++) {
+		char **names = NULL;
+		size_t held = held_nodes(unpack_job(q, entries[i].row), &q->request->arena, &names);
+
+		if (held)
+			mu_buf_add(&asked, (const void *)names, held * sizeof *names);
+		total += held;
+	}
+	if (total <= NAMED_NODES_MAX) {
+		query.node = (char **)asked.data;
+		query.n_node = total;
+	}
+	if (!total || cli_query_all(&q->request->cli, &query, &mu__node_row__descriptor, (void ***)&nodes,
+				    &total, &(struct mu_err){0}))
+		return;
+	for (size_t i = 0; i < total; i++)
+		if (nodes[i]->flags & NODE_FLAG_NO_RESPOND && chart_outage_kind(nodes[i]) == CHART_DOWN)
+			mu_map_put_str(&q->silent, nodes[i]->name, nodes[i]);
+}
+
+static void write_silent_nodes(struct mu_json *j, struct queue *q, const Mu__JobRow *job)
+{
+	char **names = NULL;
+	size_t count = q->silent.count ? held_nodes(job, &q->scratch, &names) : 0;
+	size_t silent = 0;
+
+	for (size_t i = 0; i < count; i++)
+		if (mu_map_get_str(&q->silent, names[i]))
+			silent++;
+	if (silent)
+		json_unsigned(j, "nodes_not_responding", silent);
+}
+
 static void write_job(struct mu_json *j, struct queue *q, const struct entry *entry,
 		      const struct view_gpu_use *use)
 {
@@ -362,6 +418,8 @@ static void write_job(struct mu_json *j, struct queue *q, const struct entry *en
 	view_job_summary(j, job, q->request->cli.now_usec);
 	if (job->state == JOB_RUNNING)
 		view_job_deadline(j, job, q->request->cli.now_usec);
+	if (!entry->group)
+		write_silent_nodes(j, q, job);
 	if (q->order == BY_IDLE)
 		json_number(j, "gpus_idle", llabs(entry->key));
 	if (entry->group)
@@ -400,8 +458,10 @@ static int write_page(struct queue *q, size_t offset, size_t limit)
 
 	if (count && complete_arrays(q, entries + offset, MIN(count - offset, limit)))
 		return q->request->err.code;
-	if (count)
+	if (count) {
 		use = find_gpu_use(q, entries + offset, MIN(count - offset, limit));
+		find_silent_nodes(q, entries + offset, MIN(count - offset, limit));
+	}
 	struct mu_json j = view_reply(q->request);
 	json_unsigned(&j, "total", count);
 	json_unsigned(&j, "offset", offset);

@@ -53,11 +53,15 @@ function readiness({ condition }, ready, wanted) {
 }
 
 /** @param {Job} job */
+const silenceNote = ({ nodes_not_responding: silent = 0 }) => (
+  silent > 0 && [" ", h("span", { class: "badge bad" }, `${plural(silent, "node")} not responding`)]);
+
+/** @param {Job} job */
 export function stateCell(job) {
   const { group } = job;
   if (group && !job.service) return arrayProgress(job, group);
   if (group && isService(job) && !job.end_usec) return [readiness(job, group.ready, group.replicas), h("span", { class: "muted" }, " service")];
-  return h("span", { class: "job-state" }, badge(job.state), job.ready && h("span", { class: "muted" }, " ready"),
+  return h("span", { class: "job-state" }, badge(job.state), silenceNote(job), job.ready && h("span", { class: "muted" }, " ready"),
     job.borrowing && borrowingNote(), idleNote(job.idle_gpus), job.restarts > 0 && h("span", { class: "muted" }, ` ${plural(job.restarts, "restart")}`));
 }
 
