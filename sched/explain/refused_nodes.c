@@ -438,10 +438,20 @@ static void add_idle_group(const struct survey *s, Mu__IdleCause cause, const st
 	s->o->wait->idle[s->o->wait->n_idle++] = mu_arena_dup(arena, &row, sizeof row);
 }
 
+/* Each node of a job with --gpus gets a GPU, so the job has at most as many nodes as GPUs. */
+static bool has_gpus_for_named_only(const struct survey *s)
+{
+	const struct sch_shape *shape = s->o->job->shape;
+	const struct mu_bits *named = &s->request->required;
+
+	return shape->job_gpus && (uint64_t)shape->job_gpus <= mu_bits_count(named) && suffice(s, named);
+}
+
 static void add_idle_nodes(const struct survey *s, const struct mu_bits *allowed)
 {
 	const struct mu_bits *all = &s->o->part->nodes;
 	struct mu_bits groups[IDLE_CAUSES] = {0};
+	bool only_named = has_gpus_for_named_only(s);
 
 	if (!s->o->wait->idle)
 		s->o->wait->idle = mu_arena_alloc(s->o->arena, (size_t)s->o->job->shape->part_count *
@@ -449,6 +459,8 @@ static void add_idle_nodes(const struct survey *s, const struct mu_bits *allowed
 	for (uint32_t r = mu_bits_next(all, 0); r != UINT32_MAX; r = mu_bits_next(all, r + 1)) {
 		Mu__IdleCause cause = idle_cause_of(s->refusal->node[r].cause);
 
+		if (only_named && !mu_bits_test(&s->request->required, r))
+			cause = IDLE(NOT_REQUESTED);
 		if (cause == IDLE(SUITABLE) && allowed && !mu_bits_test(allowed, r))
 			cause = IDLE(OVER_QUOTA);
 		if (!s->st->by_rank[r]->hold_count && s->st->by_rank[r]->row->base_state != NODE_FUTURE)
