@@ -1,16 +1,14 @@
 """The first start of controllers and nodes, with the commands and files that Slurm administrators use."""
-import ctypes
-import hashlib
 import os
 import signal
 import socket
 import struct
-import time
 
 import wire
 from harness import USER, check, equal, test, wait_until
 from plain_hosts import Site
 from test_munge import Munge
+from tls_peer import NODE, TlsPeer
 
 KEYS = "/etc/muster/keys"
 PARTITION = "PartitionName=debug Nodes=ALL Default=YES"
@@ -211,32 +209,23 @@ def test_config_overrides(t):
         equal(host.run("slurmd && sinfo -h -o %t").ok().err, "", "errors of the restart")
 
 
-def node_request(secret, node, body):
-    """An envelope with BODY, signed as log/auth/envelope.proto describes."""
-    now = int(time.time() * 10 ** 6)
-    marked = b"muster-request-1\0" + struct.pack("<I", len(node)) + node + struct.pack("<q", now) + bytes(32)
-    mark = hashlib.blake2b(marked + hashlib.blake2b(body, digest_size=32).digest(), digest_size=32).digest()
-    signature = ctypes.create_string_buffer(64)
-    ctypes.CDLL("libsodium.so.23").crypto_sign_detached(signature, None, mark, ctypes.c_ulonglong(len(mark)), secret)
-    return b"".join(wire.field(*pair) for pair in ((1, 1), (2, body), (4, node), (5, now), (6, signature.raw)))
-
-
 @test()
 def test_refusal_needs_authentication(t):
     """An agent that sends a request of an unknown version is marked only if it has the node's key."""
     site, head, node = start_pair(t, "SlurmctldDebug=verbose")
     head.run("muster key make /etc/k n1 && muster key make /etc/k other && muster node enroll n1 /etc/k/node.n1.pub").ok()
     unknown = wire.field(2, b"muster-agent 9.1.0") + wire.field(999, b"")
-    peer = wire.Peer(head.path("/run/muster/musterd.head.sock")).greet()
-    for _ in range(20):
-        peer.ask(node_request(bytes.fromhex(head.read("/etc/k/node.other.secret")), b"n1", unknown))
+    with TlsPeer(("127.0.0.1", 6817), head.path("/etc/k/node.other.secret")) as peer:
+        peer.greet()
+        for _ in range(20):
+            peer.request(unknown, wire.field(NODE, "n1"))
     equal(head.run("sinfo -h -R").ok().out, "", "reasons after requests with another key")
     equal(head.read("/var/log/slurm/slurmctld.log").count("was refused"), 1, "lines about them in the controller's log")
-    peer.ask(node_request(bytes.fromhex(head.read("/etc/k/node.n1.secret")), b"n1", unknown))
+    with TlsPeer(("127.0.0.1", 6817), head.path("/etc/k/node.n1.secret")) as peer:
+        peer.greet().request(unknown, wire.field(NODE, "n1"))
     head.wait_output("sinfo -R", "Wrong version")
     version = head.run("slurmctld -V").ok().out.split()[-1].rstrip(")")
     check("the node has muster 9.1.0 and the controllers have " + version in head.run("sinfo -h -R -o %E").ok().out, "a version is missing")
-    peer.close()
 
 
 @test()

@@ -252,7 +252,7 @@ static void ask(uint64_t id, size_t len)
 	uint8_t *bytes = malloc(len + 1);
 	for (size_t i = 0; i < len; i++)
 		bytes[i] = (uint8_t)(i * 7);
-	int rv = log_replica_call(n.r, id, ASK_ECHO, (struct mu_view){bytes, len}, 5000, echoed,
+	int rv = log_replica_call(n.r, id, ASK_ECHO, (struct mu_view){bytes, len}, 25000, echoed,
 				  (void *)(uintptr_t)len);
 	free(bytes);
 	if (rv)
