@@ -15,12 +15,20 @@ def answers(c: Cluster, build: str, jobs: list[int], moment: str) -> list[object
     for job in jobs:
         reply = json.loads(why(job, "--json=2"))
         del reply["meta"]
-        reply.pop("search_cut", None)
         for name in ("steps", "step_count"):
             reply["story"].pop(name, None)
         check("in total" in why(job, "--verbose"), "the verbose text of job %d lacks its wait", job)
         found += [why(job), reply]
     return found
+
+
+def without_additions(new, old):
+    """NEW without the members that OLD lacks: a release may add some."""
+    if isinstance(new, dict) and isinstance(old, dict):
+        return {name: without_additions(value, old[name]) for name, value in new.items() if name in old}
+    if isinstance(new, list) and isinstance(old, list) and len(new) == len(old):
+        return [without_additions(*pair) for pair in zip(new, old)]
+    return new
 
 
 @test(sizes="ci full", build="plain", prolog=False, seconds=600)
@@ -39,10 +47,10 @@ def test_why_between_releases(t: Test) -> None:
     moment = c.run("squeue", "--as-of").ok().out.split()[-1]
     expected = answers(c, old, jobs, moment)
     check("is expected to start at" in str(expected[2]), "the first pending job has no start: %s", expected[2])
-    equal(answers(c, new, jobs, moment), expected, "the new command with the previous controller")
+    equal(without_additions(answers(c, new, jobs, moment), expected), expected, "the new command with the previous controller")
     upgrades.upgrade(c, "c1", new)
-    upgraded = answers(c, new, jobs, moment)
-    equal(answers(c, old, jobs, moment), upgraded, "the previous command with the new controller")
+    upgraded = answers(c, old, jobs, moment)
+    equal(without_additions(answers(c, new, jobs, moment), upgraded), upgraded, "the new command with the new controller")
     equal(upgraded[:-2], expected[:-2], "the answers about the other jobs")
     # The previous release also names job 3, without which the last job would start no sooner.
     check("waits behind job 2, which" in str(upgraded[-2]), "the answer about the last job: %s", upgraded[-2])
