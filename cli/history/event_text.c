@@ -308,9 +308,11 @@ static void add_reservation(struct builder *b, const Mu__ReservationChanged *m)
 {
 	bool clears_flags = !m->create && m->flags_clear;
 	bool denies_users = m->row && m->row->deny_users;
+	const char *skipped_flags = clears_flags ? "" : " flags_clear";
+	const char *skipped_users = denies_users ? "" : " deny_users";
 	const char *skip =
 	    mu_arena_printf(b->arena, "name create remove gid set_users set_accounts set_groups%s%s",
-			    clears_flags ? "" : " flags_clear", denies_users ? "" : " deny_users");
+			    skipped_flags, skipped_users);
 
 	add_with(b, verb(m->create, m->remove), "reservation", m->row ? m->row->name : NULL, m, skip);
 }

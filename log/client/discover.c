@@ -29,13 +29,15 @@ static bool is_user(const char *name, uint32_t uid)
 
 static int check_sender(const char *server, uint32_t uid, const char *slurm_user, struct mu_err *err)
 {
-	if (uid == 0 || is_user(slurm_user ? slurm_user : "slurm", uid))
+	const char *user = slurm_user ? slurm_user : "slurm";
+
+	if (uid == 0 || is_user(user, uid))
 		return 0;
 	return mu_fail_cause(
 	    err, MU_EAUTH, MU_CAUSE_SENDER_UID,
 	    "the cluster key from %s was sent by uid %u, not by root or %s%s; give SlurmUser the "
 	    "same uid on all hosts, or copy cluster.pub from a controller to MusterKeyDir",
-	    server, uid, slurm_user ? "SlurmUser " : "the local account ", slurm_user ? slurm_user : "slurm");
+	    server, uid, slurm_user ? "SlurmUser " : "the local account ", user);
 }
 
 static int ask_for_key(void *arg, struct dialog_link *link, struct mu_err *err)

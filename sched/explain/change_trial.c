@@ -285,10 +285,10 @@ static bool simulate(const struct sch_change_trials *t, const struct sch_job_cha
 	bool is_same_array = t->task.has_task && id == t->job->id;
 	/* A new submission has all tasks of the array again, and the first stands for the next. */
 	bool names_task = is_same_array || t->earlier_tasks;
+	uint32_t tried_id = is_same_array ? t->job->array->id : id;
 	MU_CLEANUP(sch__trial_done)
-	struct sch_trial trial =
-	    sch__trial_run(copy, is_same_array ? t->job->array->id : id, names_task ? &t->task.task : NULL,
-			   t->by_usec, &steps_left, t->arena);
+	struct sch_trial trial = sch__trial_run(copy, tried_id, names_task ? &t->task.task : NULL, t->by_usec,
+						&steps_left, t->arena);
 
 	if (trial.is_known)
 		*ret = (struct sch_change_result){.verdict = SCH_CHANGE_FAILS, .is_simulated = true};

@@ -134,9 +134,10 @@ static bool put_back_harmless(struct search *s, const struct mu_map *in_order, i
 static bool try_against(struct search *s, const struct mu_map *in_order, int64_t start_usec)
 {
 	bool starts_now = start_usec && start_usec <= s->o->st->cluster->now_usec;
+	int64_t until_usec = start_usec ? start_usec - 1 : 0;
 
 	add_all(&s->removed, in_order);
-	int64_t usec = starts_now ? 0 : start_without(s, start_usec ? start_usec - 1 : 0);
+	int64_t usec = starts_now ? 0 : start_without(s, until_usec);
 
 	if (!usec)
 		mu_map_clear(&s->removed);
