@@ -378,18 +378,68 @@ static void put_other_members(struct mu_json *j, const Mu__JobRow *job)
 	json_number(j, "memory_update_margin", 0);
 }
 
-/* TEXT is a scratch buffer. */
-static void put_field(struct mu_json *j, const struct cli *c, const Mu__JobRow *job, enum cli_job_field field,
-		      const char *name, struct mu_buf *text)
+static struct cli_cell cell_of(const struct cli *c, const Mu__JobRow *job)
 {
-	const struct cli_cell cell = {
+	return (struct cli_cell){
 	    .job = job, .cluster = c->conf.cluster, .now_usec = c->now_usec, .tracked_tres = c->tracked_tres};
+}
 
+/* TEXT is a scratch buffer. */
+static void put_field(struct mu_json *j, const struct cli *c, const struct cli_cell *cell,
+		      enum cli_job_field field, const char *name, struct mu_buf *text)
+{
 	mu_buf_reset(text);
-	int64_t number = cli_job_field_get(field, &cell, text);
+	int64_t number = cli_job_field_get(field, cell, text);
 	bool set = number != JOB_UNSET;
 
-	members[field].write(&(struct member){j, name, c, job, text, set, set ? number : 0});
+	members[field].write(&(struct member){j, name, c, cell->job, text, set, set ? number : 0});
+}
+
+/* Most fields of a job have the same value as in the job before it, so a listing copies their output. */
+struct last_member {
+	bool is_reusable; /* its writer reads only the value */
+	bool is_known;
+	int64_t number;
+	struct mu_buf text, output;
+};
+
+static bool reads_only_value(void (*write)(const struct member *m))
+{
+	static void (*const writers[])(const struct member *m) = {
+	    as_string, as_integer, as_boolean,	   as_optional, as_set,	    as_limit,  as_real,
+	    as_time,   as_minutes, as_set_minutes, as_exit,	as_profile, as_sharing};
+
+	for (size_t i = 0; i < sizeof writers / sizeof *writers; i++)
+		if (write == writers[i])
+			return true;
+	return false;
+}
+
+/* As put_field. The output begins with a separator, so the open object must have a member already. */
+static void put_reusable_field(struct mu_json *j, const struct cli *c, const struct cli_cell *cell,
+			       enum cli_job_field field, struct last_member *last, struct mu_buf *text)
+{
+	if (text->len)
+		mu_buf_reset(text);
+	int64_t number = cli_job_field_get(field, cell, text);
+	bool is_same = last->is_known && last->number == number && last->text.len == text->len &&
+		       (!text->len || memcmp(last->text.data, text->data, text->len) == 0);
+
+	if (!is_same) {
+		struct mu_json apart = *j;
+		bool set = number != JOB_UNSET;
+
+		last->is_known = true;
+		last->number = number;
+		mu_buf_reset(&last->text);
+		mu_buf_add(&last->text, text->data, text->len);
+		mu_buf_reset(&last->output);
+		apart.out = &last->output;
+		apart.drain = NULL;
+		members[field].write(
+		    &(struct member){&apart, members[field].name, c, NULL, text, set, set ? number : 0});
+	}
+	mu_buf_add(j->out, last->output.data, last->output.len);
 }
 
 static bool waits_in_several_partitions(const Mu__JobRow *job)
@@ -405,6 +455,7 @@ struct cli_job_listing {
 	struct mu_map priorities; /* "JOB PARTITION" -> PriorityRow. PrivateData may hide those. */
 	unsigned named_queries;
 	bool has_all_priorities;
+	struct last_member last[JOB_FIELD_COUNT];
 };
 
 /* Each query loads the nodes, so after a few that name their jobs, one for all is cheaper. */
@@ -452,19 +503,24 @@ static void put_priorities(struct mu_json *j, const Mu__JobRow *job, const struc
 	json_array_end(j);
 }
 
+/* LAST has an element for each field, or is NULL. */
 static void put_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job,
-		    const struct mu_map *priorities)
+		    const struct mu_map *priorities, struct last_member *last)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	const struct cli_cell cell = cell_of(c, job);
 
 	json_object(j, NULL);
-	for (enum cli_job_field field = 0; field < JOB_FIELD_COUNT; field++)
-		if (members[field].name)
-			put_field(j, c, job, field, members[field].name, &text);
+	for (enum cli_job_field field = 0; field < JOB_FIELD_COUNT; field++) {
+		if (last && last[field].is_reusable && j->some)
+			put_reusable_field(j, c, &cell, field, &last[field], &text);
+		else if (members[field].name)
+			put_field(j, c, &cell, field, members[field].name, &text);
+	}
 	if (!json_is_omitted(j, "stdout_expanded")) {
-		put_field(j, c, job, JOB_FIELD_std_in, "stdin_expanded", &text);
-		put_field(j, c, job, JOB_FIELD_std_out, "stdout_expanded", &text);
-		put_field(j, c, job, JOB_FIELD_std_err, "stderr_expanded", &text);
+		put_field(j, c, &cell, JOB_FIELD_std_in, "stdin_expanded", &text);
+		put_field(j, c, &cell, JOB_FIELD_std_out, "stdout_expanded", &text);
+		put_field(j, c, &cell, JOB_FIELD_std_err, "stderr_expanded", &text);
 	}
 	put_priorities(j, job, priorities);
 	put_other_members(j, job);
@@ -473,14 +529,15 @@ static void put_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *jo
 
 void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job)
 {
-	put_job(j, c, job, &(struct mu_map){0});
+	put_job(j, c, job, &(struct mu_map){0}, NULL);
 }
 
 void cli_model_record_fields(struct mu_json *j, const struct cli *c, const Mu__JobRow *job)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	const struct cli_cell cell = cell_of(c, job);
 
-#define MU_JOB_RECORD(id, name) put_field(j, c, job, JOB_FIELD_##id, name, &text);
+#define MU_JOB_RECORD(id, name) put_field(j, c, &cell, JOB_FIELD_##id, name, &text);
 #include "proto/value/job_outputs.def"
 }
 
@@ -505,6 +562,8 @@ struct cli_job_listing *cli_job_listing_new(struct cli *c, bool only_states)
 
 	l->cli = c;
 	l->only_states = only_states;
+	for (enum cli_job_field field = 0; field < JOB_FIELD_COUNT; field++)
+		l->last[field].is_reusable = reads_only_value(members[field].write);
 	return l;
 }
 
@@ -528,7 +587,7 @@ void cli_job_listing_add(struct cli_job_listing *l, Mu__JobRow **jobs, size_t co
 		if (l->only_states)
 			cli_job_each(jobs[i], put_job_state, &l->model);
 		else
-			put_job(&l->model.json, l->cli, jobs[i], &l->priorities);
+			put_job(&l->model.json, l->cli, jobs[i], &l->priorities, l->last);
 	}
 }
 
@@ -554,6 +613,10 @@ void cli_job_listing_free(struct cli_job_listing *l)
 {
 	if (!l)
 		return;
+	for (enum cli_job_field field = 0; field < JOB_FIELD_COUNT; field++) {
+		mu_buf_free(&l->last[field].text);
+		mu_buf_free(&l->last[field].output);
+	}
 	mu_buf_free(&l->model.out);
 	cli_job_sources_done(&l->sources);
 	mu_map_clear(&l->priorities);
