@@ -1,7 +1,16 @@
 /* log/raft/guard_commit.c: the workaround for G14 of guard.h. */
 #include "log/raft/guard_int.h"
 
-static bool is_stored_by_majority(const struct raft *r, raft_index index)
+/* The last entry that server I has, once the core has got ACKNOWLEDGEMENT. */
+static raft_index match_of(const struct raft *r, unsigned i, const struct raft_message *acknowledgement)
+{
+	if (r->configuration.servers[i].id == acknowledgement->server_id)
+		return acknowledgement->append_entries_result.last_log_index;
+	return r->leader_state.progress[i].match_index;
+}
+
+static bool is_stored_by_majority(const struct raft *r, raft_index index,
+				  const struct raft_message *acknowledgement)
 {
 	unsigned voters = 0, copies = 0;
 
@@ -9,7 +18,7 @@ static bool is_stored_by_majority(const struct raft *r, raft_index index)
 		if (r->configuration.servers[i].role != RAFT_VOTER)
 			continue;
 		voters++;
-		if (r->leader_state.progress[i].match_index >= index)
+		if (match_of(r, i, acknowledgement) >= index)
 			copies++;
 	}
 	return copies > voters / 2;
@@ -35,10 +44,11 @@ void guard_commit_stored(struct log_guard *g, const struct raft_message *acknowl
 	if (!guard_on(g, LOG_G14) || !is_progress(r, acknowledgement))
 		return;
 	for (unsigned i = 0; i < r->configuration.n; i++) {
-		raft_index index = r->leader_state.progress[i].match_index;
+		raft_index index = match_of(r, i, acknowledgement);
 
 		if (index > r->commit_index && index <= r->last_stored &&
-		    guard_term_of(r, index) == r->current_term && is_stored_by_majority(r, index))
+		    guard_term_of(r, index) == r->current_term &&
+		    is_stored_by_majority(r, index, acknowledgement))
 			r->commit_index = index;
 	}
 }

@@ -55,6 +55,7 @@ test('log-failover', fuzz_exe, args: ['failover'], timeout: 600, suite: 'log')
 test('log-votes', fuzz_exe, args: ['votes'], env: crashes_env, suite: 'log')
 test('stranger limit', executable('test_stranger_limit', 'raft/stranger_limit.c', dependencies: [replica_dep, criterion_dep]), suite: 'log')
 test('log-figure-8', executable('test_log_fig8', 'raft/fig8.c', dependencies: replica_dep), suite: 'log')
+test('log-steady-writes', executable('test_log_steady_writes', 'raft/steady_writes.c', dependencies: [replica_dep, criterion_dep]), suite: 'log')
 # The whole: the real State on the real guard, with clients and nodes.
 vopr_exe = executable('test_vopr', 'raft/vopr.c', 'raft/vopr_agents.c', 'raft/world.c', 'raft/world_reads.c', 'raft/sim_io.c', dependencies: [replica_dep, sched_dep])
 test('vopr', seeded, args: [vopr_exe], env: crashes_env, timeout: 1800, suite: ['log', 'seeds'])
