@@ -15,7 +15,7 @@ cli_lib = static_library('mu_cli', model_omissions, files(
     'client/filter_messages.c', 'client/generation.c', 'client/gpu_use.c', 'client/host.c', 'client/message.c', 'client/pages.c',
     'client/people.c', 'client/login_name.c', 'client/query_fields.c', 'client/quorum.c', 'client/safe_text.c', 'client/statistics.c',
     'client/read_text.c', 'client/shown_config.c', 'client/steps.c',
-    'format/sluid.c', 'format/step_files.c',
+    'format/sluid.c', 'format/sorted_jobs.c', 'format/step_files.c',
     'format/array.c', 'format/job_lookup.c', 'format/clusters.c', 'format/column_acct.c', 'format/column_common.c', 'format/column_job.c',
     'format/column_node.c', 'format/column_step.c', 'format/column_tres.c', 'format/derived.c', 'format/node_tres.c', 'format/dump.c',
     'format/imported.c', 'format/job_field.c', 'format/job_request.c', 'format/job_state.c', 'format/job_value.c',

@@ -23,6 +23,7 @@
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
 #include "cli/format/sluid.h"
+#include "cli/format/sorted_jobs.h"
 #include "cli/args/option.h"
 #include "cli/client/safe_text.h"
 #include "cli/submit/spec.h"
@@ -323,21 +324,6 @@ static int print_blob(const struct sacct *s, const Mu__HistRow *row, bool enviro
 	return 0;
 }
 
-/* By ID cycle, job and attempt: history comes in the order in which jobs ended. */
-static int compare_rows(const void *a, const void *b)
-{
-	const Mu__HistRow *x = *(Mu__HistRow *const *)a, *y = *(Mu__HistRow *const *)b;
-	const Mu__JobRow none = MU__JOB_ROW__INIT, *i = x->job ? x->job : &none, *j = y->job ? y->job : &none;
-
-	if (i->id_cycle != j->id_cycle)
-		return i->id_cycle < j->id_cycle ? -1 : 1;
-	if (i->id != j->id || i->array_job != j->array_job || i->array_task != j->array_task)
-		return cli_job_order(i, j);
-	if (i->attempt == j->attempt)
-		return (i->resizes > j->resizes) - (i->resizes < j->resizes);
-	return (i->attempt > j->attempt) - (i->attempt < j->attempt);
-}
-
 /* --whole-hetjob: 1 yes, -1 no, 0 as the id says. */
 static int whole_hetjob(const struct sacct *s)
 {
@@ -406,8 +392,8 @@ static int list(struct sacct *s)
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
 	struct mu_json *model = NULL;
 	struct mu_err err = {0};
-	void **rows;
-	size_t count;
+	MU_CLEANUP(cli_sorted_jobs_done) struct cli_sorted_jobs jobs = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
 	bool json = cli_model_wanted(s->args), env = cli_args_has(s->args, OPT_env_vars),
 	     scripts = env || cli_args_has(s->args, OPT_batch_script);
 	bool needs_pauses = !s->jobs_only && !scripts && (json || shows_run_time(s));
@@ -415,14 +401,11 @@ static int list(struct sacct *s)
 
 	if (rc)
 		return cli_failed(s->cli, &err);
-	if (cli_query_all(s->cli, &s->query, &mu__hist_row__descriptor, &rows, &count, &err)) {
-		/* An id that nobody knows is an empty list here. */
-		if (err.code != MU_EJOBID)
-			return cli_failed(s->cli, &err);
-		count = 0;
-	}
-	if (count)
-		qsort(rows, count, sizeof *rows, compare_rows);
+	/* An id that nobody knows is an empty list here. */
+	if (cli_sorted_jobs_load(s->cli, &s->query, &jobs, &err) && err.code != MU_EJOBID)
+		return cli_failed(s->cli, &err);
+	size_t count = jobs.count;
+
 	if (count && (shows(s, "AllocTRES") || shows(s, "ReqTRES")))
 		s->tracked_tres = cli_tracked_tres(s->cli);
 	s->cli->gathers_energy = count && (json || cli_acct_shows_energy(&s->format)) && cli_gathers_energy(s->cli);
@@ -432,17 +415,19 @@ static int list(struct sacct *s)
 		cli_acct_heading(&s->format, &s->style, &out);
 	}
 	for (size_t i = 0; i < count; i++) {
-		Mu__HistRow *row = rows[i], *next = i + 1 < count ? rows[i + 1] : NULL;
+		const struct cli_sorted_job *next = i + 1 < count ? &jobs.job[i + 1] : NULL;
 
-		if (!row->job || !job_wanted(s, row->job))
+		mu_arena_reset(&scratch);
+		Mu__HistRow *row = cli_unpack(s->cli, &mu__hist_row__descriptor, jobs.job[i].row, &scratch);
+
+		if (!job_wanted(s, row->job))
 			continue;
 		/* Without -D a job's last attempt is shown. */
-		if (!s->duplicates && next && next->job && next->job->id == row->job->id &&
-		    next->job->run_base == row->job->run_base &&
-		    (s->query.duplicates || next->job->attempt > row->job->attempt) &&
+		if (!s->duplicates && next && next->id == row->job->id && next->run_base == row->job->run_base &&
+		    (s->query.duplicates || next->attempt > row->job->attempt) &&
 		    !is_named_by_sluid(s, row->job))
 			continue;
-		row->job = cli_job_named(&s->cli->arena, row->job, s->id, s->ids);
+		row->job = cli_job_named(&scratch, row->job, s->id, s->ids);
 		if (!row->job || beside_named(s, row->job))
 			continue;
 		if (needs_pauses && step_pauses_fill(s->cli, row, &err))

@@ -59,7 +59,6 @@ int scontrol_load_jobs(struct scontrol *s, const struct cli_job_id *id, size_t i
 	int rc;
 
 	ask.has_with_starts = ask.with_starts = with_starts;
-	ask.has_skip_hidden = ask.skip_hidden = !ids && !s->all;
 	size_t kept = 0;
 
 	for (size_t i = 0; i < ids; i++)
@@ -74,7 +73,7 @@ int scontrol_load_jobs(struct scontrol *s, const struct cli_job_id *id, size_t i
 		if (kept)
 			qsort(rows, kept, sizeof *rows, compare_jobs);
 	}
-	if (!rc && ids && !kept)
+	if (!rc && !kept)
 		rc = mu_fail(err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
 	*ret = (Mu__JobRow **)rows;
 	return rc;

@@ -4,11 +4,14 @@
 #include <string.h>
 
 #include "cli/client/message.h"
+#include "cli/client/query.h"
+#include "cli/client/safe_text.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/format/derived.h"
 #include "cli/format/job_field.h"
 #include "cli/format/model.h"
+#include "cli/format/sorted_jobs.h"
 #include "cli/history/life.h"
 #include "cli/scontrol/show.h"
 #include "proto/value/hostlist.h"
@@ -106,6 +109,75 @@ static bool has_gres(const Mu__JobRow *job)
 	return found;
 }
 
+/* The records of a listing, which may come in batches. */
+struct job_printer {
+	struct scontrol *scontrol;
+	struct cli_job_listing *model; /* NULL without --json and --yaml */
+	struct cli_job_sources sources;
+	const char *tracked_tres;
+	struct mu_arena arena; /* of one batch */
+};
+
+static struct job_printer printer_of(struct scontrol *s)
+{
+	return (struct job_printer){.scontrol = s,
+				    .model = s->json ? cli_job_listing_new(s->cli, false) : NULL};
+}
+
+static void printer_done(struct job_printer *p)
+{
+	cli_job_listing_free(p->model);
+	cli_job_sources_done(&p->sources);
+	mu_arena_free(&p->arena);
+}
+
+static void print_jobs(struct job_printer *p, Mu__JobRow **rows, size_t count)
+{
+	struct scontrol *s = p->scontrol;
+
+	if (p->model) {
+		cli_job_listing_add(p->model, rows, count, &p->arena);
+		return;
+	}
+	cli_jobs_derive_from(s->cli, &p->sources, rows, count, s->details, &p->arena);
+	for (size_t i = 0; i < count; i++) {
+		if (!p->tracked_tres && (has_gres(rows[i]) || cli_job_counted_licenses(rows[i])))
+			p->tracked_tres = cli_tracked_tres(s->cli);
+		cli_job_omit_released_nodes(rows[i], &p->arena);
+		show_job(s, rows[i], p->tracked_tres);
+	}
+}
+
+static int show_all_jobs(struct scontrol *s)
+{
+	enum { BATCH_JOBS = 128 };
+	MU_CLEANUP(cli_sorted_jobs_done) struct cli_sorted_jobs jobs = {0};
+	MU_CLEANUP(printer_done) struct job_printer printer = printer_of(s);
+	Mu__Query query = cli_query_for(MU__WHAT__WHAT_JOBS);
+	struct mu_err err = {0};
+
+	query.has_with_starts = query.with_starts = true;
+	query.has_skip_hidden = query.skip_hidden = !s->all;
+	if (cli_sorted_jobs_load(s->cli, &query, &jobs, &err))
+		return show_load_error(s, "jobs", &err);
+	scontrol_say_loaded(s, jobs.count);
+	for (size_t next = 0; next < jobs.count;) {
+		Mu__JobRow *batch[BATCH_JOBS];
+		size_t count = 0;
+
+		mu_arena_reset(&printer.arena);
+		while (count < BATCH_JOBS && next < jobs.count)
+			batch[count++] = cli_unpack(s->cli, &mu__job_row__descriptor, jobs.job[next++].row,
+						    &printer.arena);
+		print_jobs(&printer, batch, count);
+	}
+	if (printer.model)
+		cli_job_listing_end(printer.model);
+	else if (!jobs.count && !s->cli->quiet)
+		fprintf(s->cli->out, "No jobs in the system\n");
+	return 0;
+}
+
 static bool all_found(const struct cli_job_id *id, size_t ids, Mu__JobRow *const *rows, size_t count)
 {
 	for (size_t i = 0; i < ids; i++) {
@@ -188,6 +260,8 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	}
 	if (s->history || s->trail)
 		return show_history(s, id, ids);
+	if (!ids)
+		return show_all_jobs(s);
 	if (scontrol_load_jobs(s, id, ids, true, &rows, &n, &err)) {
 		if (err.code == MU_EJOBID && s->json)
 			return cli_model_jobs(s->cli, NULL, 0);
@@ -211,16 +285,8 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 		fprintf(s->cli->out, "Job %s not found\n", words[0]);
 		return 1;
 	}
-	cli_jobs_derive(s->cli, rows, n, s->details);
-	const char *tracked_tres = NULL;
+	MU_CLEANUP(printer_done) struct job_printer printer = printer_of(s);
 
-	for (size_t i = 0; i < n; i++) {
-		if (!tracked_tres && (has_gres(rows[i]) || cli_job_counted_licenses(rows[i])))
-			tracked_tres = cli_tracked_tres(s->cli);
-		cli_job_omit_released_nodes(rows[i], &s->cli->arena);
-		show_job(s, rows[i], tracked_tres);
-	}
-	if (!n && !ids && !s->cli->quiet)
-		fprintf(s->cli->out, "No jobs in the system\n");
+	print_jobs(&printer, rows, n);
 	return all_found(id, ids, rows, n) ? 0 : unknown_job(s);
 }
