@@ -327,7 +327,8 @@ static int scan(const char *path, const char *text, size_t size, unsigned depth,
 static int scan_file(const char *path, unsigned depth, struct mu_arena *arena, struct cli_conf *conf,
 		     struct mu_err *err)
 {
-	char piece[PIECE_BYTES];
+	MU_CLEANUP(mu_buf_free) struct mu_buf room = {0}; /* On the stack, each of its pages would be probed. */
+	char *piece = (char *)mu_buf_grow(&room, PIECE_BYTES);
 	int fd = open(path, O_RDONLY | O_CLOEXEC), rc = 0;
 	size_t have = 0;
 	bool skipping = false; /* the rest of a line longer than a piece: none that is wanted is */
