@@ -11,6 +11,8 @@ struct web_long_reply {
 	pthread_t thread;
 	sem_t producer_turn, connection_turn;
 	size_t parts; /* that the connection has taken */
+	struct mu_buf part; /* that the connection is sending */
+	bool is_producing;  /* only the connection's thread uses this */
 	bool has_returned, is_abandoned, has_sent_end;
 };
 
@@ -47,8 +49,16 @@ static void *run_producer(void *arg)
 
 static void resume_producer(struct web_long_reply *l)
 {
+	l->is_producing = true;
 	(void)sem_post(&l->producer_turn);
-	wait_for_turn(&l->connection_turn);
+}
+
+/* Afterwards the connection's thread may use the request. */
+static void await_producer(struct web_long_reply *l)
+{
+	if (l->is_producing)
+		wait_for_turn(&l->connection_turn);
+	l->is_producing = false;
 }
 
 static int create_producer(struct web_request *r)
@@ -86,10 +96,16 @@ struct mu_view web_long_reply_next(struct web_request *r)
 {
 	struct web_long_reply *l = r->long_reply;
 
-	if (l->parts++ && !l->has_returned)
+	await_producer(l);
+	if (!l->has_returned) {
+		struct mu_buf sent = l->part;
+
+		l->part = r->result.json;
+		r->result.json = sent;
+		l->parts++;
 		resume_producer(l);
-	if (!l->has_returned)
-		return (struct mu_view){r->result.json.data, r->result.json.len};
+		return (struct mu_view){l->part.data, l->part.len};
+	}
 	if (r->err.code || l->has_sent_end)
 		return (struct mu_view){0};
 	l->has_sent_end = true;
@@ -102,6 +118,7 @@ void web_long_reply_stop(struct web_request *r)
 
 	if (!l)
 		return;
+	await_producer(l);
 	if (!l->has_returned) {
 		/* A refused request fetches no further page. */
 		mu_fail(&r->memory.refusal, MU_ELIMIT, "The client has left");
@@ -111,5 +128,6 @@ void web_long_reply_stop(struct web_request *r)
 	(void)pthread_join(l->thread, NULL);
 	(void)sem_destroy(&l->producer_turn);
 	(void)sem_destroy(&l->connection_turn);
+	mu_buf_free(&l->part);
 	r->long_reply = NULL;
 }

@@ -1,7 +1,8 @@
 /* cli/web/long_reply.h: sends a long reply while its command is still writing it.
  *
- * libmicrohttpd pulls a reply, and a command pushes its output. So the command runs on a thread of its own, which takes
- * turns with the connection's thread. Only one of them runs at a time, and so both may use the request without a lock. */
+ * libmicrohttpd pulls a reply, and a command pushes its output. So the command runs on a thread of its own, and
+ * writes the next part while the connection's thread sends the last one. The request has no lock. After the first part,
+ * the connection's thread may therefore use it only once the reply has ended or has been stopped. */
 #ifndef CLI_WEB_LONG_REPLY_H
 #define CLI_WEB_LONG_REPLY_H
 
