@@ -229,20 +229,17 @@ static void put_outage(struct listing *l, const char *node, const Mu__Moment *fr
 			    [T_EVENT_RAW] = "2"}});
 }
 
-static int list_node_events(struct mgr *m, struct listing *l, char *node, struct mu_err *err)
+/* The moments of NODE begin at ROW, and end at END or before. */
+static void put_outages(struct listing *l, const char *node, void **row, void **end)
 {
-	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_MOMENTS);
 	const Mu__Moment *open = NULL;
-	void **rows;
-	size_t n;
 
-	ask.node = &node;
-	ask.n_node = 1;
-	int rc = cli_query_all(m->cli, &ask, &mu__moment__descriptor, &rows, &n, err);
-	for (size_t i = 0; !rc && i < n; i++) {
-		const Mu__Moment *at = rows[i];
-		if (!at->node)
+	for (; row < end; row++) {
+		const Mu__Moment *at = *row;
+		if (!at->node || !at->node->name)
 			continue;
+		if (strcmp(at->node->name, node) != 0)
+			break;
 		bool same = open && open->node->base_state == at->node->base_state &&
 			    open->node->flags == at->node->flags &&
 			    strcmp(open->node->reason ? open->node->reason : "",
@@ -251,9 +248,39 @@ static int list_node_events(struct mgr *m, struct listing *l, char *node, struct
 			put_outage(l, node, open, at);
 		open = in_service(at->node) ? NULL : same ? open : at;
 	}
-	if (!rc && open)
+	if (open)
 		put_outage(l, node, open, NULL);
-	return rc;
+}
+
+static int list_node_events(struct listing *l, char **node, size_t node_count, struct mu_err *err)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map first_rows = {0};
+	Mu__Query ask = cli_query_for(MU__WHAT__WHAT_MOMENTS);
+	char *asked = (char *)mgr_value(l->m, F_NODE, false);
+	void **rows;
+	size_t count;
+
+	ask.has_slim = ask.slim = true;
+	ask.has_all_nodes = ask.all_nodes = !asked;
+	ask.node = &asked;
+	ask.n_node = asked != NULL;
+	int rc = cli_query_all(l->m->cli, &ask, &mu__moment__descriptor, &rows, &count, err);
+
+	if (rc)
+		return rc;
+	for (size_t i = count; i-- > 0;) {
+		const Mu__NodeRow *row = ((Mu__Moment *)rows[i])->node;
+
+		if (row && row->name)
+			mu_map_put_str(&first_rows, row->name, &rows[i]);
+	}
+	for (size_t i = 0; i < node_count; i++) {
+		void **first = mu_map_get_str(&first_rows, node[i]);
+
+		if (first)
+			put_outages(l, node[i], first, rows + count);
+	}
+	return 0;
 }
 
 /* Those of nodes=, also where they are no more; else all that there are. */
@@ -315,9 +342,7 @@ static int list_events(struct listing *l, struct mu_err *err)
 
 	if (!rc && mgr_lists_events(l->m, "Node"))
 		rc = event_nodes(l->m, &node, &n, err);
-	for (size_t i = 0; !rc && i < n; i++)
-		rc = list_node_events(l->m, l, node[i], err);
-	return rc;
+	return rc || !n ? rc : list_node_events(l, node, n, err);
 }
 
 /* ---- reservations: from the usage that the controllers sum up ---- */
