@@ -73,12 +73,12 @@ static bool wants_field(const struct job_listing *l, uint32_t field)
 	return !l->some_fields || l->fields.job[field];
 }
 
-static int find_shown_fields(struct job_listing *l, struct mu_view row)
+static int find_shown_fields(struct job_listing *l, uint32_t state, struct mu_view row)
 {
 	int code = 0;
 
 	mu_buf_reset(&l->shown);
-	if (wants_field(l, PB_JobRow_reason))
+	if (wants_field(l, PB_JobRow_reason) && (state == JOB_RUNNING || state == JOB_SUSPENDED))
 		code = shown_running_reason(l->a, row, &l->shown);
 	if (!code && wants_field(l, PB_JobRow_depend_state))
 		code = shown_depend_arrays(l->a, row, &l->shown);
@@ -128,19 +128,17 @@ static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_
 
 	if (a->query->only_services && !pick_bytes(row, PB_JobRow_service).len && !pick_bytes(row, PB_JobRow_replica).len)
 		return 0;
+	pick_job_head(row, l->reach ? l->reach : PICK_JOB_STATE, &job);
+	if (l->reach && !answer_wants_job(a, &job, true))
+		return 0;
 	if (a->query->without_services && pick_bytes(row, PB_JobRow_service).len)
 		return 0;
-	if (l->reach) {
-		pick_job_head(row, l->reach, &job);
-		if (!answer_wants_job(a, &job, true))
-			return 0;
-	}
 	int code = l->has_dependency_rows ? dependency_complete(&a->source, key, &row, &l->complete, err) : 0;
 	if (!code)
 		code = open_quotas_for(l, row);
 	if (!code)
-		code = find_shown_fields(l, row);
-	bool needs_start = a->query->with_starts && pick_number(row, PB_JobRow_state) == JOB_PENDING && pick_number(row, PB_JobRow_priority);
+		code = find_shown_fields(l, job.state, row);
+	bool needs_start = a->query->with_starts && job.state == JOB_PENDING && pick_number(row, PB_JobRow_priority);
 
 	if (!code && needs_start)
 		code = starts_open(a, &l->starts);

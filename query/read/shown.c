@@ -31,11 +31,7 @@ static bool runs_prolog(struct mu_view node, struct mu_view job)
 int shown_running_reason(struct answer *a, struct mu_view job, struct mu_buf *out)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf node = {0};
-	struct pick_job head;
 
-	pick_job_head(job, PICK_JOB_STATE, &head);
-	if (head.state != JOB_RUNNING && head.state != JOB_SUSPENDED)
-		return 0;
 	if (!pick_number(job, PB_JobRow_priority)) {
 		bool by_admin = pick_number(job, PB_JobRow_held_by_admin);
 

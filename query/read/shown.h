@@ -6,7 +6,7 @@
 
 #include "query/read/answer.h"
 
-/* The reason of a job that has started: its hold, or the Prolog of its first node. Reads that node's row. */
+/* The reason of a running or suspended job: its hold, or the Prolog of its first node. Reads that node's row. */
 int shown_running_reason(struct answer *a, struct mu_view job, struct mu_buf *out);
 /* JobRow.depend_array. Reads a row for each open dependency. */
 int shown_depend_arrays(struct answer *a, struct mu_view job, struct mu_buf *out);
