@@ -4,7 +4,7 @@ query_lib = static_library('mu_query', files(
     'store/ckpt.c', 'store/completions.c', 'store/cut.c', 'store/frames.c', 'store/hist.c', 'store/reduced_record.c', 'store/image.c', 'store/job_states.c', 'store/keep.c',
     'store/imported.c', 'store/deleted.c', 'store/dirty_rows.c', 'store/entry_rows.c', 'store/live.c', 'store/live_view.c', 'store/recent_rows.c', 'store/tree.c', 'store/write.c',
     'store/longest_job.c', 'store/lost_records.c', 'store/moment_index.c', 'store/past.c', 'store/pick.c', 'store/rollup.c', 'store/scan.c', 'store/store.c', 'store/view.c',
-    'read/acct.c', 'read/answer.c', 'read/job_walk.c', 'read/members.c', 'read/moment.c', 'read/past_rows.c', 'read/plan.c', 'read/private.c', 'read/rows.c',
+    'read/acct.c', 'read/answer.c', 'read/job_entries.c', 'read/job_walk.c', 'read/members.c', 'read/moment.c', 'read/past_rows.c', 'read/plan.c', 'read/private.c', 'read/rows.c',
     'read/wait_event.c', 'read/wait_shares.c', 'read/starts.c', 'store/forecast_cache.c', 'read/wait_origin.c', 'read/wait_story.c',
     'read/filter.c', 'read/redact.c', 'read/rights.c', 'read/shares.c', 'read/source.c', 'read/usage.c', 'read/device_use.c', 'read/reserved_cpus.c', 'read/reserved_idle.c', 'read/why.c',
     'read/gpus.c', 'read/queue_excerpt.c',

@@ -87,6 +87,7 @@ static int read_page(struct event_stream *s, struct mu_err *err)
 	query.event_kind = (uint32_t *)s->kinds;
 	query.n_event_kind = s->kind_count;
 	query.has_without_names = query.without_names = s->without_names;
+	query.has_slim = query.slim = s->only_jobs;
 	request.ask_case = MU__REQUEST__ASK_QUERY;
 	request.query = &query;
 	int rc = cli_ask(s->cli, &request, &reply, err);

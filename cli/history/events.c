@@ -122,7 +122,7 @@ static int print_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 static int print_events(struct events *v, struct mu_err *err)
 {
 	struct event_stream s = {.cli = v->cli, .from = v->from, .to = v->to, .jobs = v->jobs.number, .job_count = v->jobs.count,
-				 .with_job_states = true, .event = print_event, .arg = v};
+				 .only_jobs = v->jobs.count && !v->node, .with_job_states = true, .event = print_event, .arg = v};
 
 	return event_stream_read(&s, v->follow, err);
 }

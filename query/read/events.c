@@ -6,6 +6,7 @@
 #include "proto/schema/pb.h"
 #include "query/read/answer.h"
 #include "query/read/filter.h"
+#include "query/read/job_entries.h"
 #include "query/read/members.h"
 #include "query/store/archive.h"
 #include "query/store/job_states.h"
@@ -21,6 +22,7 @@ struct reader {
 	struct mu_map refusals;	 /* position and part -> EventRow with code and text */
 	struct mu_map chosen;	 /* the jobs that the query names, by their own IDs and by their families' */
 	struct mu_map chosen_at; /* the same by the positions of their submissions */
+	struct job_entries wanted;
 	uint64_t next_id;	 /* no job below it was created by the entries still to come */
 	uint64_t pos;		 /* of the current entry */
 	uint32_t next_row;	 /* its rows before this one have been matched with submissions */
@@ -50,6 +52,7 @@ static void reader_done(struct reader *r)
 	mu_map_clear(&r->refusals);
 	mu_map_clear(&r->chosen);
 	mu_map_clear(&r->chosen_at);
+	job_entries_done(&r->wanted);
 }
 
 static void make_key(uint8_t key[KEY_BYTES], uint64_t pos, uint32_t part)
@@ -472,8 +475,13 @@ static int add_entry(struct reader *r, uint64_t pos)
 	MU_CLEANUP(view__archived_done) struct view_archived entry = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	MU_CLEANUP(state_list_done) struct state_list states = {0};
+	bool is_wanted = true;
 	int code = view__archived(r->a->source.v, pos, &entry, r->a->err);
 
+	if (code == 0)
+		code = job_entries_has(&r->wanted, &entry, &is_wanted);
+	if (!is_wanted)
+		return 0;
 	if (code == 0 && r->a->query->with_job_states)
 		code = view_job_states_read(r->a->source.v, pos, &states.arena, &states.changes, r->a->err);
 	r->pos = pos;
@@ -520,11 +528,13 @@ static int answer_events(struct answer *a)
 	pos = pos > first ? pos : first;
 	if (!first || pos > last)
 		return 0;
+	uint64_t page_last = last - pos < PAGE_ENTRIES ? last : pos + PAGE_ENTRIES - 1;
 	int code = choose_jobs(&r);
 
+	if (code == 0 && q->slim && q->n_job)
+		code = job_entries_init(a, &r.chosen, pos, page_last, &r.wanted);
 	if (code)
 		return code;
-	uint64_t page_last = last - pos < PAGE_ENTRIES ? last : pos + PAGE_ENTRIES - 1;
 	code = view_refusals(a->source.v, pos, page_last, note_refusal, &r, a->err);
 	while (code == 0 && pos <= page_last && !answer_is_full(a, 0) && r.jobs.count < PAGE_JOBS)
 		code = add_entry(&r, pos++);

@@ -5,6 +5,8 @@
  * the events of the jobs in their accounts, and the changes to those accounts. Scripts and environments are never included, and job keys
  * are included for nobody. A page covers a bounded number of entries, so it may be empty and still have a successor.
  *
+ * A slim query that names jobs gets few entries that have nothing to do with them (job_entries.h).
+ *
  * A caller who may see a job's events gets every change of its state. Where the cause is hidden, the event is empty. */
 #ifndef QUERY_READ_EVENTS_H
 #define QUERY_READ_EVENTS_H
