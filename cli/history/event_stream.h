@@ -17,7 +17,7 @@ struct event_stream {
 	const uint32_t *kinds;
 	size_t kind_count;
 	bool without_names;
-	bool only_jobs; /* no entries that have nothing to do with JOBS */
+	bool only_jobs;	      /* no entries that have nothing to do with JOBS */
 	bool with_job_states; /* Rows may then have an empty event. */
 	bool at_end;	      /* the last page reached the end of the log, or TO */
 	uint64_t end;	      /* the last position of the log at that time; 0: unknown */

@@ -10,7 +10,7 @@ struct web_long_reply {
 	void (*produce)(struct web_request *r);
 	pthread_t thread;
 	sem_t producer_turn, connection_turn;
-	size_t parts; /* that the connection has taken */
+	size_t parts;	    /* that the connection has taken */
 	struct mu_buf part; /* that the connection is sending */
 	bool is_producing;  /* only the connection's thread uses this */
 	bool has_returned, is_abandoned, has_sent_end;

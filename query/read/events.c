@@ -23,10 +23,10 @@ struct reader {
 	struct mu_map chosen;	 /* the jobs that the query names, by their own IDs and by their families' */
 	struct mu_map chosen_at; /* the same by the positions of their submissions */
 	struct job_entries wanted;
-	uint64_t next_id;	 /* no job below it was created by the entries still to come */
-	uint64_t pos;		 /* of the current entry */
-	uint32_t next_row;	 /* its rows before this one have been matched with submissions */
-	int code;		 /* the first failed look-up */
+	uint64_t next_id;  /* no job below it was created by the entries still to come */
+	uint64_t pos;	   /* of the current entry */
+	uint32_t next_row; /* its rows before this one have been matched with submissions */
+	int code;	   /* the first failed look-up */
 	char missing;
 };
 
