@@ -14,7 +14,7 @@ proto_lib = static_library('mu_proto', schema_src, files(
     'value/freeze_rule.c', 'value/het.c', 'value/hostlist.c', 'value/moment.c',
     'value/mpi_launchers.c', 'value/trace.c',
     'value/demo_gpus.c', 'value/gpu_usage.c', 'value/job_path.c', 'value/original_array.c', 'value/pattern.c', 'value/sharing.c', 'value/sluid.c',
-    'value/gpu_condition.c', 'value/inherit.c', 'value/json.c', 'value/multiprog.c', 'value/options.c', 'value/run_cause.c', 'value/states.c',
+    'value/condition.c', 'value/inherit.c', 'value/json.c', 'value/multiprog.c', 'value/options.c', 'value/run_cause.c', 'value/states.c',
     'value/limit_fields.c', 'value/run_xids.c', 'value/service.c', 'value/reservation_assoc.c',
     'schema/assign.c',
     'value/bare_gres.c',

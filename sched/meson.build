@@ -32,7 +32,7 @@ sched_src = files(
     'fault/released/blame.c', 'fault/released/cleanup.c', 'fault/released/evidence.c', 'fault/released/launch.c', 'fault/released/node_record.c',
     'fault/released/node_rules.c', 'fault/released/quick_failure.c', 'fault/released/restart.c', 'fault/released/trials.c',
     'fault/released/v4_launch.c', 'fault/released/v5_drain.c', 'fault/released/v5_launch.c',
-    'gres/gpu_shares.c', 'job/gpu_faults.c', 'node/gpu_fault_row.c', 'state/gpu_hold.c', 'state/gpu_drain.c', 'apply/gpu_update.c',
+    'gres/gpu_shares.c', 'job/gpu_faults.c', 'node/gpu_fault_row.c', 'state/gpu_hold.c', 'state/conditions.c', 'node/fabric_outage.c', 'state/gpu_drain.c', 'apply/gpu_update.c',
     'apply/gpu_identity.c', 'job/changed.c',
     'import/import.c', 'node/manager.c',
     'backfill/services.c', 'job/evolve_service.c', 'job/service_request.c', 'job/replica_end.c', 'job/restore_hold.c', 'state/service.c',

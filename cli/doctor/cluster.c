@@ -286,8 +286,9 @@ static void report_state(struct doctor *d, const char *names, const char *state,
 								  : "run muster doctor on %s",
 			   first->name);
 	else if (first->gpu_hold_bytes && (!first->gpu_fault || first->gpu_fault_is_common))
-		report_fix(&d->report,
-			   "no resume is needed: they return to service when their GPUs are healthy");
+		report_fix(
+		    &d->report,
+		    "no resume is needed: they return to service when their GPUs and links are healthy");
 	else if (first->resting)
 		report_fix(&d->report, "no resume is needed: the drain ends by itself");
 	else

@@ -18,7 +18,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/conf_cgroup.h"
 #include "proto/schema/version.h"
-#include "proto/value/gpu_condition.h"
+#include "proto/value/condition.h"
 
 #define CGROUP_ROOT "/sys/fs/cgroup"
 #define OR_DISABLE ", or set CgroupPlugin=disabled in cgroup.conf"
@@ -228,9 +228,9 @@ static bool report_conditions(struct doctor *d, const Mu__NodeConf *node, const 
 {
 	bool is_explained = false;
 
-	for (uint32_t i = MU_GPU_NONE + 1; i < MU_GPU_CONDITION_COUNT; i++) {
-		const struct mu_gpu_rule *rule = mu_gpu_rule(i);
-		bool may_pass = rule->state <= MU_GPU_NOT_READY && rule->drain != MU_GPU_DRAINS_AT_ONCE;
+	for (uint32_t i = MU_GPU_NONE + 1; i < MU_CONDITION_COUNT; i++) {
+		const struct mu_condition_rule *rule = mu_condition_rule(i);
+		bool may_pass = rule->state <= MU_DEVICE_NOT_READY && rule->drain != MU_DRAINS_AT_ONCE;
 
 		/* The count of the GPUs shows that the driver is missing, with the loader's own words. */
 		if (i == MU_GPU_NO_LIBRARY || i == MU_GPU_NO_DRIVER ||
@@ -239,7 +239,7 @@ static bool report_conditions(struct doctor *d, const Mu__NodeConf *node, const 
 		(may_pass ? report_warning : report_fault)(&d->report, CHECK_GPUS, "GPUs of %s: %s",
 							   node->name, rule->text);
 		report_fix(&d->report, "%s", rule->remedy);
-		is_explained = is_explained || rule->state == MU_GPU_UNOBSERVABLE;
+		is_explained = is_explained || rule->state == MU_DEVICE_UNOBSERVABLE;
 	}
 	return is_explained;
 }

@@ -13,6 +13,7 @@
 #include "proto/config/keys.h"
 #include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
+#include "proto/value/condition.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "proto/value/states.h"
@@ -184,6 +185,18 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 		json_object_end(j);
 	}
 	json_array_end(j);
+	json_array(j, "conditions");
+	for (size_t i = 0; i < n->n_condition; i++) {
+		json_object(j, NULL);
+		json_text(j, "name", n->condition[i]->name);
+		json_text(j, "device", n->condition[i]->device);
+		json_text(j, "detail", n->condition[i]->detail);
+		json_text(j, "effect", mu_condition_effect(n->condition[i]));
+		json_number(j, "time", n->condition[i]->since_usec / 1000000);
+		json_object_end(j);
+	}
+	json_array_end(j);
+	json_text(j, "common_switch", n->common_switch);
 	json_text(j, "reason", n->reason);
 	when(j, "reason_changed_at", n->reason_usec);
 	json_text(j, "reason_set_by_user", n->reason_user);

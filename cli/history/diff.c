@@ -194,6 +194,8 @@ static void add_node_settings(struct settings *s, const Mu__NodeRow *n)
 	settings_add(s, "Reason", n->reason);
 	for (size_t i = 0; i < n->n_gpu_drain; i++)
 		settings_add(s, mu_arena_printf(s->arena, "GPU%u", n->gpu_drain[i]->index), n->gpu_drain[i]->reason);
+	for (size_t i = 0; i < n->n_condition; i++)
+		settings_add(s, mu_arena_printf(s->arena, "Condition[%s]", n->condition[i]->device), n->condition[i]->name);
 	settings_add(s, "Comment", n->comment);
 	settings_add_message(s, n->conf, "name cpus real_memory_mib state reason");
 }

@@ -12,6 +12,7 @@
 #include "proto/config/power_program.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/orders.pb-c.h"
+#include "proto/value/condition.h"
 #include "proto/value/failure.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/run_cause.h"
@@ -287,6 +288,18 @@ static void add_end(struct builder *b, const Mu__AttemptEnded *m)
 		settings_add(s, "Cleanup", "pending");
 }
 
+static void add_registration(struct builder *b, const Mu__NodeRegistered *m)
+{
+	struct settings *s = add_with(b, "register", "node", m->inventory ? m->inventory->name : NULL, m,
+				      "name held seen_pos load_centi condition");
+
+	for (size_t i = 0; i < m->n_condition; i++)
+		settings_add(s, "Condition",
+			     mu_arena_printf(s->arena, "%s %s",
+					     m->condition[i]->name ? m->condition[i]->name : "?",
+					     mu_condition_text(m->condition[i], s->arena)));
+}
+
 static void add_node_task(struct builder *b, const Mu__ErrandDone *m)
 {
 	const ProtobufCEnumValue *task =
@@ -557,9 +570,7 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 		add(b, e->node_enrolled->remove ? "remove key of" : "enroll", "node", e->node_enrolled->node);
 		break;
 	case MU__EVENT__KIND_NODE_REGISTERED:
-		add_with(b, "register", "node",
-			 e->node_registered->inventory ? e->node_registered->inventory->name : NULL,
-			 e->node_registered, "name held seen_pos load_centi");
+		add_registration(b, e->node_registered);
 		break;
 	case MU__EVENT__KIND_NODE_UPDATE:
 		add_with(b, "update", "node",

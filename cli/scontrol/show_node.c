@@ -25,6 +25,7 @@
 #include "proto/config/cpu_bind.h"
 #include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
+#include "proto/value/condition.h"
 #include "proto/value/handover.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -138,6 +139,7 @@ static void node_notes(struct record *r, const Mu__NodeRow *n)
 		     {"InstanceId", n->instance_id},
 		     {"InstanceType", n->instance_type},
 		     {"Topology", n->topology},
+		     {"CommonSwitch", n->common_switch},
 		     {"ReservationName", n->reservation},
 		     {"ManagedBy", mu_node_manager_name(n->manager)},
 		     {"LastingDrain", n->lasting_drain}};
@@ -207,6 +209,13 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 		mu_buf_printf(o, "Reason=%s [%s@%s]", n->reason,
 			      n->reason_user ? n->reason_user : cli_user_name(a, n->reason_uid),
 			      date_of(a, n->reason_usec, "Unknown"));
+	}
+	for (size_t i = 0; i < n->n_condition; i++) {
+		const Mu__NodeCondition *c = n->condition[i];
+
+		line(&r);
+		mu_buf_printf(o, "Condition=%s Effect=%s Since=%s Detail=%s", c->name, mu_condition_effect(c),
+			      date_of(a, c->since_usec, "Unknown"), mu_condition_text(c, a));
 	}
 	for (const struct gpu_suspicion *x = suspicions; x; x = x->next) {
 		if (!suspicion_is_open(x, n))

@@ -29,6 +29,9 @@
 #include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_dynamic.h"
 #include "exec/agent/agent_gpu.h"
+#include "exec/agent/conditions.h"
+#include "exec/agent/link_watch.h"
+#include "exec/agent/link_watcher.h"
 #include "exec/agent/gpu_memory.h"
 #include "exec/agent/handover.h"
 #include "exec/agent/launch/agent_launch.h"
@@ -80,7 +83,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
 
-enum { FIXED_SLOTS = 5, RETRY_CONNECT_USEC = 100000 };
+enum { FIXED_SLOTS = 6, RETRY_CONNECT_USEC = 100000 };
 
 #ifndef MU_LIBEXECDIR
 #define MU_LIBEXECDIR "/usr/libexec"
@@ -126,7 +129,7 @@ static void usage(FILE *to)
 		    "  -V, --version    print the version and exit\n");
 }
 
-enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT, RECEIVE_BROADCAST, RECORD_GPUS, REPORT_END, WATCHDOG, LIST_JOBS };
+enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD, READ_OUTPUT, RECEIVE_BROADCAST, RECORD_GPUS, REPORT_END, WATCHDOG, LIST_JOBS, WATCH_LINKS };
 
 static const char *reload_pid;
 
@@ -210,6 +213,7 @@ static void read_options(struct agent *a, int argc, char **argv)
 					      {"reload", required_argument, NULL, RELOAD},
 					      {"systemd", no_argument, NULL, 'D'},
 					      {"watch-gpus", required_argument, NULL, WATCH_GPUS},
+					      {LINK_WATCHER_OPTION, required_argument, NULL, WATCH_LINKS},
 					      {OUTPUT_READER_OPTION, no_argument, NULL, READ_OUTPUT},
 					      {BROADCAST_RECEIVER_OPTION, no_argument, NULL, RECEIVE_BROADCAST},
 					      {EXE_END_REPORTER_OPTION, no_argument, NULL, REPORT_END},
@@ -249,6 +253,8 @@ static void read_options(struct agent *a, int argc, char **argv)
 		case 'd':
 			snprintf(a->shepherd, sizeof a->shepherd, "%s", optarg);
 			break;
+		case WATCH_LINKS:
+			exit(link_watcher_main(optarg));
 		case WATCH_GPUS: /* the agent started itself: exec/hardware/gpu.h */
 			exit(exe_gpu_watch(optarg, EXE_GPU_FD));
 		case LIST_JOBS:
@@ -464,8 +470,9 @@ static void reap(struct agent *a)
 	int status;
 	for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
 		struct agent_attempt *t;
-		if (agent_gpu_reaped(a, pid) || host_check_reaped(pid) || broadcast_requests_reaped(pid) ||
-		    output_requests_reaped(pid) || agent_prog_reaped(a, pid))
+		if (agent_gpu_reaped(a, pid) || link_watch_reaped(pid) || host_check_reaped(pid) ||
+		    broadcast_requests_reaped(pid) || output_requests_reaped(pid) ||
+		    agent_prog_reaped(a, pid))
 			continue;
 		struct agent_step *s = step_of_pid(a, pid, &t);
 		if (!s)
@@ -573,6 +580,8 @@ static int timeout_msec(struct agent *a)
 	due = other < due ? other : due;
 	other = hang_watch_due(a);
 	due = other < due ? other : due;
+	other = link_watch_due(a);
+	due = other < due ? other : due;
 	other = agent_gpu_due(a);
 	due = other < due ? other : due;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
@@ -632,6 +641,7 @@ static void turn(struct agent *a, struct slots *p)
 	p->fd[2] = (struct pollfd){a->listener, POLLIN, 0};
 	p->fd[3] = (struct pollfd){a->tcp_listener, POLLIN, 0};
 	p->fd[4] = (struct pollfd){a->gpu.fd, POLLIN, 0};
+	p->fd[5] = (struct pollfd){link_watch_fd(), POLLIN, 0};
 	size_t clients = agent_step_watch(a, p->fd + FIXED_SLOTS, AGENT_CLIENTS_MAX + AGENT_HOLDERS_MAX);
 	size_t end = watch_controls(a, p, FIXED_SLOTS + clients);
 	if (poll(p->fd, end, timeout_msec(a)) < 0 && errno != EINTR)
@@ -652,12 +662,15 @@ static void turn(struct agent *a, struct slots *p)
 		agent_gpu_serve(a);
 	retry_controls(a);
 	agent_timeouts_extend(a);
+	link_watch_turn(a, p->fd[5].revents != 0);
+	conditions_review(a); /* before a run's end can be reported */
 	agent_timeouts_check_opening(a);
 	agent_look_turn(a);
 	run_driver_turn(a);
 	agent_prog_timer(a);
 	agent_shm_timer(a);
 	agent_gpu_timer(a);
+	conditions_review(a);
 	hang_watch_timer(a);
 	idle_watch_timer(a);
 	agent_listener_turn(a);
@@ -808,6 +821,7 @@ static void start(struct agent *a)
 	program_store_init(a);
 	plugin_host_restart(a);
 	agent_recover(a);
+	link_watch_start(a);
 	agent_extern_publish(a);
 	if (agent_step_listen(a, &err))
 		diag_fatal("%s", err.text);
@@ -853,6 +867,7 @@ int main(int argc, char **argv)
 	keeper_close(&a);
 	plugin_host_stop();
 	agent_gpu_stop(&a);
+	link_watch_stop();
 	agent_step_close(&a);
 	agent_spare_jobs_timer(INT64_MAX);
 	cgroup_pool_timer(INT64_MAX);

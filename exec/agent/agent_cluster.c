@@ -32,6 +32,8 @@
 #include "exec/agent/munge_check.h"
 #include "exec/agent/self_check.h"
 #include "exec/agent/agent_gpu.h"
+#include "exec/agent/conditions.h"
+#include "exec/agent/link_watch.h"
 #include "exec/agent/host_check.h"
 #include "exec/agent/launch/agent_errand.h"
 #include "exec/agent/launch/agent_launch.h"
@@ -194,7 +196,7 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	node.has_slurm_job = node.slurm_job = slurm_job_sent = slurm_jobs_present(a->node);
 	if (!node.fault && node.slurm_job)
 		node.fault = "A Slurm job runs here; the node takes jobs when it has ended";
-	agent_gpu_describe(a, &node);
+	conditions_describe(a, &arena, &node);
 	node.has_seen_pos = a->seen_pos != 0;
 	node.seen_pos = a->seen_pos;
 	node.held = mu_arena_alloc(&arena, (a->attempt_count + 1) * sizeof *node.held);
@@ -279,6 +281,7 @@ static void follow_orders(struct agent *a, const Mu__OrderSet *set, const Mu__Lo
 	agent_strays_end(a, true);
 	job_cgroup_prepare(a);
 	agent_gpu_follow_resume(a, set->gpu_resume_pos);
+	link_watch_follow_resume(a, set->gpu_resume_pos);
 	run_orders_apply(a, set);
 	handover_save_drain(a, set);
 	if (set->suspect_since_usec > a->suspect_since_usec)

@@ -211,8 +211,8 @@ static void log_trouble(struct agent *a)
 			    "-cgi PROFILE -C, or turn MIG mode off; ",
 			    g->found->card[i]->file[0]);
 	for (size_t i = 0; g->found && i < g->found->n_warning; i++)
-		mu_buf_printf(&text, "%s: %s; ", mu_gpu_rule(g->found->warning[i])->text,
-			      mu_gpu_rule(g->found->warning[i])->remedy);
+		mu_buf_printf(&text, "%s: %s; ", mu_condition_rule(g->found->warning[i])->text,
+			      mu_condition_rule(g->found->warning[i])->remedy);
 	if (a->inventory.gres_trouble)
 		mu_buf_printf(&text, "%s; ", a->inventory.gres_trouble);
 	if (same_bytes(&text, &g->last_trouble))
@@ -870,7 +870,7 @@ static void print_env(uint32_t env)
 static void print_condition(uint32_t condition)
 {
 	if (condition)
-		printf("GpuCondition=%s\n", mu_gpu_rule(condition)->name);
+		printf("GpuCondition=%s\n", mu_condition_rule(condition)->name);
 }
 
 /* For muster doctor. */

@@ -105,7 +105,7 @@ static bool read_run(struct agent_attempt *t, int dir)
 		return false;
 	bool has_failed = t->step->end->exit_code || t->step->end->exit_signal;
 
-	if (has_failed && (t->record->gpu_error || t->record->xids))
+	if (has_failed && (t->record->gpu_error || t->record->link_error || t->record->xids))
 		return false;
 	t->facts.script = RUN_SCRIPT_ENDED;
 	t->facts.script_end = t->step->end;

@@ -24,11 +24,14 @@ enum {
 	CONTAINED_USEC = 10000000 /* and the ECC count has caught up with its Xid after this time */
 };
 
-#define XID_EVENTS (MU_GPU_BIT(MU_GPU_UNKNOWN_XID) | MU_GPU_BIT(MU_GPU_XID) | MU_GPU_BIT(MU_GPU_HARDWARE_XID))
-#define ECC_EVENTS (MU_GPU_BIT(MU_GPU_ECC_ON_CARD) | MU_GPU_BIT(MU_GPU_ECC_ERROR))
+#define XID_EVENTS                                                             \
+	(MU_CONDITION_BIT(MU_GPU_UNKNOWN_XID) | MU_CONDITION_BIT(MU_GPU_XID) | \
+	 MU_CONDITION_BIT(MU_GPU_HARDWARE_XID))
+#define ECC_EVENTS (MU_CONDITION_BIT(MU_GPU_ECC_ON_CARD) | MU_CONDITION_BIT(MU_GPU_ECC_ERROR))
 /* A GPU has these in normal operation too. */
-#define TRANSITIONS \
-	(MU_GPU_BIT(MU_GPU_FABRIC_REGISTERING) | MU_GPU_BIT(MU_GPU_STARTING) | MU_GPU_BIT(MU_GPU_MIG_CHANGED))
+#define TRANSITIONS                                                                        \
+	(MU_CONDITION_BIT(MU_GPU_FABRIC_REGISTERING) | MU_CONDITION_BIT(MU_GPU_STARTING) | \
+	 MU_CONDITION_BIT(MU_GPU_MIG_CHANGED))
 
 struct exe_unit *gpu_unit_of(struct agent *a, const Mu__GpuCard *card)
 {
@@ -103,52 +106,31 @@ void gpu_health_warn_unmeasured(struct agent *a)
 
 /* ---- what follows from the conditions ---- */
 
-/* The last row of the table that is in SET. */
-static enum mu_gpu_condition gravest(uint32_t set)
+static uint64_t report_only(const struct agent *a)
 {
-	uint32_t condition = MU_GPU_CONDITION_COUNT - 1;
-
-	while (condition && !(set & MU_GPU_BIT(condition)))
-		condition--;
-	return condition;
+	return mu_conditions_parse(mu_conf_extra(a->live, MU_KEY_MusterGpuReportOnly));
 }
 
-static uint32_t conditions_in(enum mu_gpu_state state)
-{
-	uint32_t set = 0;
-
-	for (uint32_t i = 0; i < MU_GPU_CONDITION_COUNT; i++)
-		if (mu_gpu_rule(i)->state == state)
-			set |= MU_GPU_BIT(i);
-	return set;
-}
-
-static uint32_t report_only(const struct agent *a)
-{
-	return mu_gpu_conditions_parse(mu_conf_extra(a->live, MU_KEY_MusterGpuReportOnly));
-}
-
-static enum mu_gpu_condition xid_condition(const struct agent *a, uint32_t xid)
+static enum mu_condition xid_condition(const struct agent *a, uint32_t xid)
 {
 	return exe_xid_condition(xid, mu_conf_stored(a->live, MU_KEY_MusterXidDrain),
 				 mu_conf_stored(a->live, MU_KEY_MusterXidIgnore));
 }
 
-static uint32_t states_of(const struct gpu_health *h)
+static uint64_t states_of(const struct gpu_health *h)
 {
-	return (h->present | MU_GPU_BIT(h->driver)) & ~MU_GPU_BIT(MU_GPU_NONE);
+	return (h->present | MU_CONDITION_BIT(h->driver)) & ~MU_CONDITION_BIT(MU_GPU_NONE);
 }
 
-void gpu_health_text(const struct gpu_health *h, enum mu_gpu_condition condition, char text[GPU_TEXT_BYTES])
+void gpu_health_text(const struct gpu_health *h, enum mu_condition condition, char text[GPU_TEXT_BYTES])
 {
-	if (MU_GPU_BIT(condition) & XID_EVENTS)
-		snprintf(text, GPU_TEXT_BYTES, "%s %u", mu_gpu_rule(condition)->text, h->xid);
+	if (MU_CONDITION_BIT(condition) & XID_EVENTS)
+		snprintf(text, GPU_TEXT_BYTES, "%s %u", mu_condition_rule(condition)->text, h->xid);
 	else
-		snprintf(text, GPU_TEXT_BYTES, "%s", mu_gpu_rule(condition)->text);
+		snprintf(text, GPU_TEXT_BYTES, "%s", mu_condition_rule(condition)->text);
 }
 
-static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *u,
-			enum mu_gpu_condition cause)
+static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *u, enum mu_condition cause)
 {
 	char message[640];
 
@@ -192,9 +174,10 @@ static bool concerns_run(const struct agent_attempt *t, const struct exe_unit *u
 }
 
 static void note_hardware_error(const struct agent *a, const struct gpu_health *h, const struct exe_unit *u,
-				uint32_t new_set)
+				uint64_t new_set)
 {
-	enum mu_gpu_condition error = gravest(new_set & ~conditions_in(MU_GPU_UNOBSERVABLE) & ~TRANSITIONS);
+	enum mu_condition error =
+	    mu_conditions_gravest(new_set & ~mu_conditions_in(MU_DEVICE_UNOBSERVABLE) & ~TRANSITIONS);
 	char text[GPU_TEXT_BYTES];
 
 	gpu_health_text(h, error, text);
@@ -204,30 +187,31 @@ static void note_hardware_error(const struct agent *a, const struct gpu_health *
 }
 
 static void log_report_only(const struct agent *a, struct gpu_health *h, const struct exe_unit *u,
-			    uint32_t set)
+			    uint64_t set)
 {
-	for (uint32_t i = 0; i < MU_GPU_CONDITION_COUNT; i++)
-		if (set & ~h->logged & MU_GPU_BIT(i))
-			diag_error("GPU %u (%s): %s; %s %s", u->index, u->card->uuid, mu_gpu_rule(i)->text,
-				   report_only(a) & MU_GPU_BIT(i) ? "MusterGpuReportOnly covers"
-								  : "no action is taken for",
-				   mu_gpu_rule(i)->name);
+	for (uint32_t i = 0; i < MU_CONDITION_COUNT; i++)
+		if (set & ~h->logged & MU_CONDITION_BIT(i))
+			diag_error("GPU %u (%s): %s; %s %s", u->index, u->card->uuid,
+				   mu_condition_rule(i)->text,
+				   report_only(a) & MU_CONDITION_BIT(i) ? "MusterGpuReportOnly covers"
+									: "no action is taken for",
+				   mu_condition_rule(i)->name);
 	h->logged = set;
 }
 
 /* Derives the fault and the wait of a GPU from its conditions. */
 static void judge(struct agent *a, struct gpu_health *h, struct exe_unit *u)
 {
-	uint32_t reported = report_only(a) | conditions_in(MU_GPU_HEALTHY);
-	uint32_t states = u->counted || !u->missing ? states_of(h) : 0;
+	uint64_t reported = report_only(a) | mu_conditions_in(MU_DEVICE_HEALTHY);
+	uint64_t states = u->counted || !u->missing ? states_of(h) : 0;
 
 	log_report_only(a, h, u, (states | h->events) & reported);
 	h->events &= ~reported;
 	/* While a GPU cannot be observed, nothing shows that a state has ended. */
-	if (!(states & conditions_in(MU_GPU_UNOBSERVABLE) & ~h->overruled))
+	if (!(states & mu_conditions_in(MU_DEVICE_UNOBSERVABLE) & ~h->overruled))
 		h->overruled &= states;
-	uint32_t acting = (states & ~h->overruled & ~reported) | h->events;
-	uint32_t faults = acting & conditions_in(MU_GPU_BROKEN);
+	uint64_t acting = (states & ~h->overruled & ~reported) | h->events;
+	uint64_t faults = acting & mu_conditions_in(MU_DEVICE_BROKEN);
 
 	if (acting & ~h->acting) {
 		h->registered = false;
@@ -235,12 +219,12 @@ static void judge(struct agent *a, struct gpu_health *h, struct exe_unit *u)
 		note_hardware_error(a, h, u, acting & ~h->acting);
 	}
 	h->acting = acting;
-	h->wait = gravest(acting & ~faults);
-	bool is_disregarded = MU_GPU_BIT(h->cause) & (reported | h->overruled);
+	h->wait = mu_conditions_gravest(acting & ~faults);
+	bool is_disregarded = MU_CONDITION_BIT(h->cause) & (reported | h->overruled);
 	bool may_be_over = h->registered && !u->missing;
 
 	if (faults && !h->fault[0])
-		raise_fault(a, h, u, gravest(faults));
+		raise_fault(a, h, u, mu_conditions_gravest(faults));
 	else if (!faults && h->fault[0] && (is_disregarded || may_be_over))
 		clear_fault(a, h, u);
 }
@@ -249,11 +233,12 @@ static void judge(struct agent *a, struct gpu_health *h, struct exe_unit *u)
 
 static void add_xid_event(const struct agent *a, struct gpu_health *h, uint32_t xid)
 {
-	enum mu_gpu_condition condition = xid_condition(a, xid);
+	enum mu_condition condition = xid_condition(a, xid);
 
-	if (condition > gravest(h->events & XID_EVENTS) && !(report_only(a) & MU_GPU_BIT(condition)))
+	if (condition > mu_conditions_gravest(h->events & XID_EVENTS) &&
+	    !(report_only(a) & MU_CONDITION_BIT(condition)))
 		h->xid = xid;
-	h->events |= MU_GPU_BIT(condition);
+	h->events |= MU_CONDITION_BIT(condition);
 }
 
 static void begin_memory_error(struct gpu_health *h)
@@ -271,9 +256,9 @@ static void judge_memory_error(const struct agent *a, struct gpu_health *h, cons
 	if (h->has_double_bit_xid && !is_contained)
 		add_xid_event(a, h, EXE_XID_DOUBLE_BIT);
 	else if (h->has_double_bit_xid || (!is_contained && u->card->mig))
-		h->events |= MU_GPU_BIT(MU_GPU_ECC_ON_CARD);
+		h->events |= MU_CONDITION_BIT(MU_GPU_ECC_ON_CARD);
 	else if (!is_contained)
-		h->events |= MU_GPU_BIT(MU_GPU_ECC_ERROR);
+		h->events |= MU_CONDITION_BIT(MU_GPU_ECC_ERROR);
 	h->memory_error_boot_usec = 0;
 	h->has_double_bit_xid = false;
 }
@@ -303,7 +288,7 @@ static void note_xid(const struct agent *a, struct gpu_health *h, const struct e
 	if (counts && exe_xid_is_listed(EXE_XIDS_NVLINK, r->xid))
 		h->nvlink_boot_usec = r->boot_usec;
 	if (counts && r->is_fatal)
-		h->events |= MU_GPU_BIT(MU_GPU_NVLINK_FATAL);
+		h->events |= MU_CONDITION_BIT(MU_GPU_NVLINK_FATAL);
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (!concerns_run(t, u))
 			continue;
@@ -318,8 +303,8 @@ static void take_xid(const struct agent *a, struct gpu_health *health, const str
 {
 	uint32_t xid = record->xid;
 	struct gpu_health *h = &health[u - a->inventory.unit];
-	enum mu_gpu_condition condition = xid_condition(a, xid);
-	bool is_disregarded = !condition || report_only(a) & MU_GPU_BIT(condition);
+	enum mu_condition condition = xid_condition(a, xid);
+	bool is_disregarded = !condition || report_only(a) & MU_CONDITION_BIT(condition);
 
 	if (xid != h->last_xid) /* A faulty program can cause thousands. */
 		diag_info("GPU %u (%s): Xid %u%s", u->index, u->card->uuid, xid,
@@ -355,7 +340,7 @@ static void end_events(const struct agent *a, struct gpu_health *h, const struct
 {
 	if (!h->registered || gpu_in_use(a, u))
 		return;
-	h->events &= ~XID_EVENTS | MU_GPU_BIT(MU_GPU_HARDWARE_XID);
+	h->events &= ~XID_EVENTS | MU_CONDITION_BIT(MU_GPU_HARDWARE_XID);
 }
 
 /* ---- observations ---- */
@@ -383,14 +368,14 @@ static void take_events(struct agent *a, struct gpu_health *health, const Mu__Gp
 	}
 }
 
-static uint32_t reported_states(const Mu__GpuReport *report, uint32_t card)
+static uint64_t reported_states(const Mu__GpuReport *report, uint32_t card)
 {
-	uint32_t set = 0;
+	uint64_t set = 0;
 
 	for (size_t i = 0; i < report->n_fault; i++)
-		if (report->fault[i]->card == card && report->fault[i]->condition < MU_GPU_CONDITION_COUNT)
-			set |= MU_GPU_BIT(report->fault[i]->condition);
-	return set & ~MU_GPU_BIT(MU_GPU_NONE);
+		if (report->fault[i]->card == card && report->fault[i]->condition < MU_CONDITION_COUNT)
+			set |= MU_CONDITION_BIT(report->fault[i]->condition);
+	return set & ~MU_CONDITION_BIT(MU_GPU_NONE);
 }
 
 void gpu_health_monitored(struct agent *a, struct gpu_health *health, const Mu__GpuReport *cards,
@@ -422,18 +407,18 @@ bool gpu_has_other_layout(const struct exe_unit *u, const Mu__GpuReport *found)
 	return false;
 }
 
-static uint32_t scanned_states(const struct exe_unit *u, const Mu__GpuReport *found)
+static uint64_t scanned_states(const struct exe_unit *u, const Mu__GpuReport *found)
 {
 	if (found->driver_condition)
 		return 0;
 	if (u->missing && gpu_has_other_layout(u, found))
-		return MU_GPU_BIT(MU_GPU_MIG_CHANGED);
+		return MU_CONDITION_BIT(MU_GPU_MIG_CHANGED);
 	if (u->missing)
-		return MU_GPU_BIT(found->missing_condition ? found->missing_condition : MU_GPU_LOST);
-	uint32_t set = reported_states(found, u->card_index);
+		return MU_CONDITION_BIT(found->missing_condition ? found->missing_condition : MU_GPU_LOST);
+	uint64_t set = reported_states(found, u->card_index);
 
 	/* Without persistence mode, the scan itself has made the card register anew. */
-	return u->card->not_persistent ? set & ~MU_GPU_BIT(MU_GPU_FABRIC_REGISTERING) : set;
+	return u->card->not_persistent ? set & ~MU_CONDITION_BIT(MU_GPU_FABRIC_REGISTERING) : set;
 }
 
 /* Carries a unit's state over to the rebuilt inventory, unless another card has taken its index. */
@@ -473,7 +458,7 @@ void gpu_health_scanned(struct agent *a, struct gpu_health *health, const Mu__Gp
 	}
 }
 
-void gpu_health_driver_fails(struct agent *a, struct gpu_health *health, enum mu_gpu_condition condition)
+void gpu_health_driver_fails(struct agent *a, struct gpu_health *health, enum mu_condition condition)
 {
 	for (size_t i = 0; i < a->inventory.unit_count; i++) {
 		health[i].driver = condition;
@@ -525,7 +510,7 @@ static char *gpu_trouble(const struct agent *a, const struct gpu_health *health,
 		return NULL;
 	const struct gpu_health *h = &health[unit - a->inventory.unit];
 
-	if (mu_gpu_rule(h->wait)->drain != MU_GPU_DRAINS_AT_ONCE)
+	if (mu_condition_rule(h->wait)->drain != MU_DRAINS_AT_ONCE)
 		return NULL;
 	gpu_health_text(h, h->wait, text);
 	return mu_arena_strdup(&t->arena, text);
@@ -584,7 +569,7 @@ bool gpu_health_is_overdue(const struct agent *a, const struct gpu_health *h)
 	bool grace_is_over =
 	    h->unready_boot_usec && exe_boot_usec() - h->unready_boot_usec >= gpu_health_grace_usec(a);
 
-	return grace_is_over || mu_gpu_rule(h->wait)->drain == MU_GPU_DRAINS_AT_ONCE;
+	return grace_is_over || mu_condition_rule(h->wait)->drain == MU_DRAINS_AT_ONCE;
 }
 
 int64_t gpu_health_due(const struct agent *a, const struct gpu_health *health)
@@ -599,14 +584,38 @@ int64_t gpu_health_due(const struct agent *a, const struct gpu_health *health)
 
 static void describe_wait(const struct exe_unit *u, const struct gpu_health *h, struct gpu_wait *ret)
 {
-	const struct mu_gpu_rule *rule = mu_gpu_rule(h->wait);
+	const struct mu_condition_rule *rule = mu_condition_rule(h->wait);
 	char subject[32] = "gpus", text[GPU_TEXT_BYTES];
 
 	if (h->wait != h->driver)
 		snprintf(subject, sizeof subject, "gpu %u", u->index);
 	gpu_health_text(h, h->wait, text);
-	snprintf(ret->text, sizeof ret->text, "%s %s: %s; %s", subject, mu_gpu_state_text(rule->state), text,
-		 rule->remedy);
+	snprintf(ret->text, sizeof ret->text, "%s %s: %s; %s", subject, mu_device_state_text(rule->state),
+		 text, rule->remedy);
+}
+
+void gpu_health_list(const struct agent *a, const struct gpu_health *health, struct condition_list *list)
+{
+	for (size_t i = 0; i < a->inventory.unit_count; i++) {
+		const struct exe_unit *u = &a->inventory.unit[i];
+		const struct gpu_health *h = &health[i];
+		uint64_t reported = h->logged & states_of(h);
+		char device[32], text[GPU_TEXT_BYTES];
+
+		if (!u->card || !(h->fault[0] || h->wait || reported))
+			continue;
+		snprintf(device, sizeof device, "gpu %u", u->index);
+		if (h->fault[0]) {
+			condition_list_add(list, h->cause, device, h->fault, true, true);
+			continue;
+		}
+		enum mu_condition condition = h->wait ? h->wait : mu_conditions_gravest(reported);
+		bool holds = h->wait && u->counted;
+
+		gpu_health_text(h, condition, text);
+		condition_list_add(list, condition, device, text, holds,
+				   holds && gpu_health_is_overdue(a, h));
+	}
 }
 
 static void review_gpu(struct agent *a, struct gpu_health *h, struct exe_unit *u)
@@ -620,7 +629,7 @@ static void review_gpu(struct agent *a, struct gpu_health *h, struct exe_unit *u
 	    !xid_condition(a, h->xid)) /* The site has added it to MusterXidIgnore. */
 		h->events &= ~XID_EVENTS;
 	judge(a, h, u);
-	if (mu_gpu_rule(h->wait)->drain != MU_GPU_DRAINS_AFTER_GRACE)
+	if (mu_condition_rule(h->wait)->drain != MU_DRAINS_AFTER_GRACE)
 		h->unready_boot_usec = 0;
 	else if (!h->unready_boot_usec)
 		h->unready_boot_usec = exe_boot_usec();
@@ -639,7 +648,9 @@ void gpu_health_review(struct agent *a, struct gpu_health *health, struct gpu_wa
 		review_gpu(a, h, u);
 		if (!h->wait || !u->counted || now.drains)
 			continue;
-		now.drains = gpu_health_is_overdue(a, h);
+		/* The controllers find those of other kinds in the list of conditions. */
+		now.drains = gpu_health_is_overdue(a, h) &&
+			     mu_condition_rule(h->wait)->kind == MU__CONDITION_KIND__CONDITION_GPU;
 		if (now.drains || !now.text[0])
 			describe_wait(u, h, &now);
 	}

@@ -1,4 +1,4 @@
-/* exec/agent/gpu_health.h: the states of this node's GPUs (proto/value/gpu_conditions.def). Does not block.
+/* exec/agent/gpu_health.h: the states of this node's GPUs (proto/value/conditions.def). Does not block.
  *
  * A GPU has a set of conditions. Most are states, which last while the driver reports them. Xids and ECC errors are events,
  * and end_events() says how long they last. A condition acts unless the site has set it to report only, or a resume has
@@ -9,6 +9,7 @@
 #ifndef EXEC_AGENT_GPU_HEALTH_H
 #define EXEC_AGENT_GPU_HEALTH_H
 
+#include "exec/agent/condition_list.h"
 #include "exec/agent/runtime/agent.h"
 #include "exec/hardware/xid.h"
 
@@ -17,11 +18,11 @@ enum { GPU_TEXT_BYTES = 200 };
 /* Of one unit of the inventory; all zero at first. gpu_store.c keeps most of it across restarts. */
 struct gpu_health {
 	char uuid[128]; /* of the card that the rest is about */
-	/* What has been observed. The sets have MU_GPU_BIT of each condition. */
-	uint32_t present; /* states, as the monitor saw them if MONITORED, else the last scan */
-	uint32_t events;
-	uint32_t overruled;	      /* states that were present at a resume, and have been ever since */
-	enum mu_gpu_condition driver; /* why scans see no GPU */
+	/* What has been observed. The sets have MU_CONDITION_BIT of each condition. */
+	uint64_t present; /* states, as the monitor saw them if MONITORED, else the last scan */
+	uint64_t events;
+	uint64_t overruled;	  /* states that were present at a resume, and have been ever since */
+	enum mu_condition driver; /* why scans see no GPU */
 	bool monitored;
 	int64_t monitored_boot_usec; /* when the monitor last reported */
 	uint32_t xid;		     /* the first of the gravest kind among EVENTS */
@@ -35,13 +36,13 @@ struct gpu_health {
 	int64_t
 	    contained_boot_usec; /* of the last Xid on the card that explains them; 0: none does any more */
 	/* What follows from it. */
-	uint32_t acting, logged;
-	enum mu_gpu_condition wait;  /* why it is not ready or cannot be observed */
-	int64_t unready_boot_usec;   /* since when the grace period runs; 0: it does not */
-	char fault[GPU_TEXT_BYTES];  /* "": none */
-	enum mu_gpu_condition cause; /* of the fault */
-	bool registered;	     /* the controllers know of all that acts */
-	uint32_t job, uid;	     /* which held the GPU when its last condition began to act; 0: none */
+	uint64_t acting, logged;
+	enum mu_condition wait;	    /* why it is not ready or cannot be observed */
+	int64_t unready_boot_usec;  /* since when the grace period runs; 0: it does not */
+	char fault[GPU_TEXT_BYTES]; /* "": none */
+	enum mu_condition cause;    /* of the fault */
+	bool registered;	    /* the controllers know of all that acts */
+	uint32_t job, uid;	    /* which held the GPU when its last condition began to act; 0: none */
 };
 
 /* What the node's registration says of its GPUs that are not ready or cannot be observed. */
@@ -51,7 +52,7 @@ struct gpu_wait {
 };
 
 /* The text of CONDITION on the GPU of H, such as "Xid 79". */
-void gpu_health_text(const struct gpu_health *h, enum mu_gpu_condition condition, char text[GPU_TEXT_BYTES]);
+void gpu_health_text(const struct gpu_health *h, enum mu_condition condition, char text[GPU_TEXT_BYTES]);
 /* How long a GPU may be not ready, and a job may wait for it. */
 int64_t gpu_health_grace_usec(const struct agent *a);
 /* Whether the condition for which the GPU of H waits drains the node by now. */
@@ -65,9 +66,11 @@ void gpu_health_monitored(struct agent *a, struct gpu_health *health, const Mu__
 /* Takes a scan from which the inventory was just rebuilt: raises, keeps and clears faults. */
 void gpu_health_scanned(struct agent *a, struct gpu_health *health, const Mu__GpuReport *found);
 /* No GPU can be observed because of CONDITION, until the next good scan. */
-void gpu_health_driver_fails(struct agent *a, struct gpu_health *health, enum mu_gpu_condition condition);
+void gpu_health_driver_fails(struct agent *a, struct gpu_health *health, enum mu_condition condition);
 /* Judges memory errors, follows the configuration, runs the grace periods, and brings WAIT up to date. A change is logged and registered. */
 void gpu_health_review(struct agent *a, struct gpu_health *health, struct gpu_wait *wait);
+/* Adds the gravest condition of each GPU to LIST, or else one that is only reported. */
+void gpu_health_list(const struct agent *a, const struct gpu_health *health, struct condition_list *list);
 /* When a review has a memory error to judge, or INT64_MAX. */
 int64_t gpu_health_due(const struct agent *a, const struct gpu_health *health);
 /* Takes an Xid of the kernel log. True if it is about an idle GPU. */

@@ -30,7 +30,7 @@ static struct survey survey_gpus(const struct agent *a, const struct agent_attem
 			survey.has_unchecked = true;
 		if (!h->fault[0] && !h->wait)
 			continue;
-		survey.trouble = h->fault[0] ? h->fault : mu_gpu_rule(h->wait)->text;
+		survey.trouble = h->fault[0] ? h->fault : mu_condition_rule(h->wait)->text;
 		survey.index = u->index;
 		survey.is_hopeless = h->fault[0] || gpu_health_is_overdue(a, h);
 	}

@@ -11,23 +11,23 @@
 
 #define STORE_FILE "gpu-health"
 
-static uint32_t set_of(char **names, size_t count)
+static uint64_t set_of(char **names, size_t count)
 {
-	uint32_t set = 0;
+	uint64_t set = 0;
 
 	for (size_t i = 0; i < count; i++)
-		set |= mu_gpu_conditions_parse(names[i]);
+		set |= mu_conditions_parse(names[i]);
 	return set;
 }
 
-static char **names_of(uint32_t set, struct mu_arena *arena, size_t *ret_count)
+static char **names_of(uint64_t set, struct mu_arena *arena, size_t *ret_count)
 {
-	char **names = (char **)mu_arena_alloc(arena, MU_GPU_CONDITION_COUNT * sizeof *names);
+	char **names = (char **)mu_arena_alloc(arena, MU_CONDITION_COUNT * sizeof *names);
 	size_t count = 0;
 
-	for (uint32_t i = 0; i < MU_GPU_CONDITION_COUNT; i++)
-		if (set & MU_GPU_BIT(i))
-			names[count++] = (char *)mu_gpu_rule(i)->name;
+	for (uint32_t i = 0; i < MU_CONDITION_COUNT; i++)
+		if (set & MU_CONDITION_BIT(i))
+			names[count++] = (char *)mu_condition_rule(i)->name;
 	*ret_count = count;
 	return names;
 }
@@ -47,8 +47,8 @@ static void load_gpu(const Mu__GpuHealth *stored, struct gpu_health *h)
 				 .job = stored->job,
 				 .uid = stored->uid};
 	h->acting = (h->present & ~h->overruled) | h->events;
-	for (uint32_t i = 0; i < MU_GPU_CONDITION_COUNT; i++)
-		if (strcmp(mu_gpu_rule(i)->name, stored->cause) == 0)
+	for (uint32_t i = 0; i < MU_CONDITION_COUNT; i++)
+		if (strcmp(mu_condition_rule(i)->name, stored->cause) == 0)
 			h->cause = i;
 	snprintf(h->uuid, sizeof h->uuid, "%s", stored->uuid);
 	snprintf(h->fault, sizeof h->fault, "%s", stored->fault);
@@ -60,8 +60,8 @@ static Mu__GpuHealth *stored_gpu(const struct gpu_health *h, struct mu_arena *ar
 
 	stored.uuid = (char *)h->uuid;
 	stored.fault = (char *)h->fault;
-	stored.cause = (char *)mu_gpu_rule(h->cause)->name;
-	stored.present = names_of(h->present | MU_GPU_BIT(h->driver), arena, &stored.n_present);
+	stored.cause = (char *)mu_condition_rule(h->cause)->name;
+	stored.present = names_of(h->present | MU_CONDITION_BIT(h->driver), arena, &stored.n_present);
 	stored.events = names_of(h->events, arena, &stored.n_events);
 	stored.overruled = names_of(h->overruled, arena, &stored.n_overruled);
 	stored.xid = h->xid;

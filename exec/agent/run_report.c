@@ -108,6 +108,7 @@ static Mu__AttemptEnded *describe_end(struct agent *a, struct agent_attempt *t, 
 	report->gpu_fault = gpu_health_run_fault(a, agent_gpu_health(a), t);
 	gpu_errors_judge(t);
 	report->gpu_error = t->record->gpu_error;
+	report->link_error = t->record->link_error;
 	report->xids = t->record->xids;
 	run_progress_describe_end(t, report);
 	add_extern_step(a, t, report);

@@ -7,6 +7,7 @@
 
 #include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_gpu.h"
+#include "exec/agent/link_watch.h"
 #include "exec/agent/agent_hold.h"
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/launch/job_notices.h"
@@ -181,7 +182,7 @@ void run_do_clean(struct agent *a, struct agent_attempt *t)
 	assert(!t->steps_live);
 	run_progress_take_last(t);
 	/* The Epilog or the next job's Prolog may reset the GPUs. */
-	if (t->cleaners || !remove_cgroup(a, t) || !agent_gpu_release(a, t))
+	if (t->cleaners || !remove_cgroup(a, t) || !agent_gpu_release(a, t) || !link_watch_release(a, t))
 		try_again_soon(t);
 	else
 		t->facts.work.state = RUN_WORK_DONE;

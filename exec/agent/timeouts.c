@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include "exec/agent/agent_gpu.h"
+#include "exec/agent/link_watch.h"
 #include "exec/agent/run_driver.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/run_request.h"
@@ -43,6 +44,7 @@ static void skip_pause(struct agent *a, int64_t pause_usec)
 		postpone(&c->sent_usec, pause_usec);
 	}
 	agent_gpu_skip_pause(a, pause_usec);
+	link_watch_skip_pause(pause_usec);
 }
 
 static bool has_running_part(const struct agent_attempt *t, const struct agent_step *lead)

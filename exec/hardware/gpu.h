@@ -22,7 +22,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 #include "proto/config/conf_gres.h"
-#include "proto/value/gpu_condition.h"
+#include "proto/value/condition.h"
 
 #define EXE_GPU_ANY "full" /* as a value of AutoDetect */
 
@@ -65,7 +65,7 @@ const struct exe_gpu_source *exe_gpu_detect(const char *root, struct mu_arena *a
 /* Adds an empty observation about CARD to REPORT, from ARENA. If REPORT is full, the result is not in it. */
 Mu__GpuFault *exe_gpu_fault(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card);
 /* Likewise, the observation that CARD is in CONDITION. */
-void exe_gpu_condition(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card, enum mu_gpu_condition condition);
+void exe_gpu_condition(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card, enum mu_condition condition);
 /* Adds a use of CARD to REPORT, if there is room. */
 void exe_gpu_use(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card, uint32_t pid,
 		 uint64_t mem_bytes, uint32_t util_percent);

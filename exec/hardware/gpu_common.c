@@ -36,7 +36,7 @@ Mu__GpuFault *exe_gpu_fault(Mu__GpuReport *report, struct mu_arena *arena, uint3
 }
 
 void exe_gpu_condition(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card,
-		       enum mu_gpu_condition condition)
+		       enum mu_condition condition)
 {
 	Mu__GpuFault *f = exe_gpu_fault(report, arena, card);
 	f->has_condition = 1;

@@ -29,7 +29,7 @@ static struct {
 	unsigned char link[EXE_GPUS_MAX][EXE_GPUS_MAX];
 } nvml;
 
-static enum mu_gpu_condition condition_of_code(int code)
+static enum mu_condition condition_of_code(int code)
 {
 	switch (code) {
 	case NVML_OK:
@@ -53,14 +53,14 @@ static enum mu_gpu_condition condition_of_code(int code)
 
 static const char *error_text(int code)
 {
-	return mu_gpu_rule(condition_of_code(code))->text;
+	return mu_condition_rule(condition_of_code(code))->text;
 }
 
 /* An error that names no card proves none to be broken. */
-static enum mu_gpu_condition condition_of_driver(int code)
+static enum mu_condition condition_of_driver(int code)
 {
-	enum mu_gpu_condition condition = condition_of_code(code);
-	return mu_gpu_rule(condition)->state == MU_GPU_BROKEN ? MU_GPU_DRIVER_ERROR : condition;
+	enum mu_condition condition = condition_of_code(code);
+	return mu_condition_rule(condition)->state == MU_DEVICE_BROKEN ? MU_GPU_DRIVER_ERROR : condition;
 }
 
 /* Without ALL_CARDS, a card is opened only by asking for its handle, so that the others can be reset. */
@@ -184,7 +184,7 @@ static bool read_fabric(nvml_device_t device, struct nvml_fabric *ret)
 }
 
 /* On NVSwitch systems CUDA cannot start until the fabric manager has registered the card. */
-static enum mu_gpu_condition fabric_condition(nvml_device_t device)
+static enum mu_condition fabric_condition(nvml_device_t device)
 {
 	struct nvml_fabric fabric;
 	if (!read_fabric(device, &fabric))
@@ -199,7 +199,7 @@ static bool health_shows(const struct nvml_fabric *fabric, unsigned shift)
 	return (fabric->health_mask >> shift & 3) == 1;
 }
 
-static enum mu_gpu_condition fabric_health(nvml_device_t device)
+static enum mu_condition fabric_health(nvml_device_t device)
 {
 	struct nvml_fabric fabric;
 	if (!read_fabric(device, &fabric) || fabric.state != NVML_FABRIC_COMPLETED)
@@ -207,7 +207,9 @@ static enum mu_gpu_condition fabric_health(nvml_device_t device)
 	if (health_shows(&fabric, NVML_HEALTH_ROUTE_UNHEALTHY) || (fabric.health_mask >> NVML_HEALTH_CONFIGURATION & 15) > 1)
 		return MU_GPU_FABRIC_UNHEALTHY;
 	bool recovers = health_shows(&fabric, NVML_HEALTH_ROUTE_RECOVERY) || health_shows(&fabric, NVML_HEALTH_TIMEOUT_RECOVERY);
-	return recovers || health_shows(&fabric, NVML_HEALTH_DEGRADED_BANDWIDTH) ? MU_GPU_FABRIC_DEGRADED : MU_GPU_NONE;
+	if (health_shows(&fabric, NVML_HEALTH_DEGRADED_BANDWIDTH))
+		return MU_FABRIC_NVLINK_DEGRADED;
+	return recovers ? MU_GPU_FABRIC_RECOVERING : MU_GPU_NONE;
 }
 
 /* A scan cannot tell which of the cards that it lacks had which error, so a doubt about one counts for all. */
@@ -215,7 +217,8 @@ static void note_missing(Mu__GpuReport *report, int code, struct mu_arena *arena
 {
 	if (code != NVML_GPU_IS_LOST)
 		report->trouble = mu_arena_printf(arena, "%s (NVML error %d)", error_text(code), code);
-	if (report->has_missing_condition && mu_gpu_rule(report->missing_condition)->state != MU_GPU_BROKEN)
+	if (report->has_missing_condition &&
+	    mu_condition_rule(report->missing_condition)->state != MU_DEVICE_BROKEN)
 		return;
 	report->has_missing_condition = 1;
 	report->missing_condition = condition_of_code(code);
@@ -450,9 +453,9 @@ static void wait_nvml(unsigned msec, const Mu__GpuReport *cards, struct mu_arena
 }
 
 /* What the driver says must happen before the card is used again (Xid 154). */
-static enum mu_gpu_condition recovery_action(nvml_device_t device)
+static enum mu_condition recovery_action(nvml_device_t device)
 {
-	static const enum mu_gpu_condition action[] = {MU_GPU_NONE, MU_GPU_RESET_REQUIRED, MU_GPU_REBOOT_REQUIRED,
+	static const enum mu_condition action[] = {MU_GPU_NONE, MU_GPU_RESET_REQUIRED, MU_GPU_REBOOT_REQUIRED,
 						       MU_GPU_DRAIN_P2P, MU_GPU_DRAIN_AND_RESET, MU_GPU_IMEX_RECOVERY};
 	struct nvml_field field = {.id = NVML_FIELD_RECOVERY_ACTION};
 	if (!nvml.nvmlDeviceGetFieldValues || nvml.nvmlDeviceGetFieldValues(device, 1, &field) || field.code)
@@ -463,21 +466,22 @@ static enum mu_gpu_condition recovery_action(nvml_device_t device)
 
 /* All of them, because a site may disregard any. A pending row remap does not affect work on the card (NVML's
  * reference, nvmlDeviceGetRemappedRows). */
-static uint32_t conditions_of(const struct card *s)
+static uint64_t conditions_of(const struct card *s)
 {
 	nvml_device_t device = s->parent ? s->parent : s->device;
 	struct nvml_memory memory;
 	unsigned corrected, remapped, pending, failed = 0;
 	int code = s->failure ? s->failure : nvml.nvmlDeviceGetMemoryInfo(s->device, &memory);
 	if (code == NVML_NOT_FOUND && s->parent)
-		return MU_GPU_BIT(MU_GPU_MIG_CHANGED);
+		return MU_CONDITION_BIT(MU_GPU_MIG_CHANGED);
 	/* GPUs without memory of their own, and MIG cards for some callers, refuse this one query. */
 	if (s->failure || (code && code != NVML_NOT_SUPPORTED && code != NVML_NO_PERMISSION))
-		return MU_GPU_BIT(condition_of_code(code));
-	uint32_t set = MU_GPU_BIT(recovery_action(device)) | MU_GPU_BIT(fabric_condition(device)) | MU_GPU_BIT(fabric_health(device));
+		return MU_CONDITION_BIT(condition_of_code(code));
+	uint64_t set = MU_CONDITION_BIT(recovery_action(device)) | MU_CONDITION_BIT(fabric_condition(device)) |
+		       MU_CONDITION_BIT(fabric_health(device));
 	if (nvml.nvmlDeviceGetRemappedRows &&
 	    nvml.nvmlDeviceGetRemappedRows(device, &corrected, &remapped, &pending, &failed) == NVML_OK && failed)
-		set |= MU_GPU_BIT(MU_GPU_REMAP_FAILED);
+		set |= MU_CONDITION_BIT(MU_GPU_REMAP_FAILED);
 	return set;
 }
 
@@ -497,9 +501,9 @@ static void check_nvml(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__G
 		unsigned long long count;
 		if (s->failure)
 			find_again(cards, i);
-		uint32_t set = conditions_of(s);
-		for (uint32_t condition = MU_GPU_NONE + 1; condition < MU_GPU_CONDITION_COUNT; condition++)
-			if (set & MU_GPU_BIT(condition))
+		uint64_t set = conditions_of(s);
+		for (uint32_t condition = MU_GPU_NONE + 1; condition < MU_CONDITION_COUNT; condition++)
+			if (set & MU_CONDITION_BIT(condition))
 				exe_gpu_condition(report, arena, i, condition);
 		if (s->failure || !nvml.nvmlDeviceGetTotalEccErrors ||
 		    nvml.nvmlDeviceGetTotalEccErrors(s->parent ? s->parent : s->device, NVML_UNCORRECTED,

@@ -34,7 +34,7 @@ bool exe_xid_is_listed(const char *list, uint32_t xid)
 	return listed;
 }
 
-enum mu_gpu_condition exe_xid_condition(uint32_t xid, const char *drain, const char *ignore)
+enum mu_condition exe_xid_condition(uint32_t xid, const char *drain, const char *ignore)
 {
 	bool is_harmless = exe_xid_is_listed(ignore, xid);
 

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/value/gpu_condition.h"
+#include "proto/value/condition.h"
 
 enum { EXE_XID_CHANNEL_REMOVED = 45, EXE_XID_DOUBLE_BIT = 48, EXE_XID_CONTAINED_ECC = 94 };
 enum { EXE_XID_PEER_ACCESS = 137 }; /* a program's illegal access to another GPU */
@@ -17,7 +17,7 @@ bool exe_xid_is_listed(const char *list, uint32_t xid);
 
 /* The condition that XID stands for, if any. DRAIN and IGNORE are lists such as "63,92-94", or NULL. They
  * override NVIDIA's catalog, and DRAIN wins over IGNORE. */
-enum mu_gpu_condition exe_xid_condition(uint32_t xid, const char *drain, const char *ignore);
+enum mu_condition exe_xid_condition(uint32_t xid, const char *drain, const char *ignore);
 
 struct exe_xid_record {
 	uint64_t sequence; /* of the record in this boot */

@@ -8,6 +8,7 @@ static const struct {
 } causes[] = {
     [MU_RUN_NODE_FAULT] = {"node_fault", "a node failed"},
     [MU_RUN_GPU_FAULT] = {"gpu_fault", "a GPU failed"},
+    [MU_RUN_LINK_FAULT] = {"link_fault", "a link failed"},
     [MU_RUN_HEALTH_CHECK] = {"health_check", "a health check failed"},
     [MU_RUN_PREEMPTION] = {"preemption", "preempted"},
     [MU_RUN_HANG] = {"hang", "hung"},
@@ -57,6 +58,8 @@ enum mu_run_cause mu_run_cause(uint32_t state, const Mu__RunFault *fault)
 
 	if (fault && fault->kind == MU__FAULT_KIND__FAULT_HANG)
 		return broke ? MU_RUN_HANG : cause_of_state(state);
+	if (fault && fault->kind == MU__FAULT_KIND__FAULT_LINK && (broke || state == JOB_NODE_FAIL))
+		return MU_RUN_LINK_FAULT;
 	if (fault && (broke || state == JOB_NODE_FAIL))
 		return fault->kind == MU__FAULT_KIND__FAULT_GPU ? MU_RUN_GPU_FAULT : MU_RUN_HEALTH_CHECK;
 	return cause_of_state(state);
@@ -74,6 +77,8 @@ const char *mu_run_fault_text(const Mu__RunFault *fault, struct mu_arena *arena)
 
 	if (fault->kind == MU__FAULT_KIND__FAULT_GPU)
 		return mu_arena_printf(arena, "GPU %u of node %s failed (%s)", fault->gpu, node, detail);
+	if (fault->kind == MU__FAULT_KIND__FAULT_LINK)
+		return mu_arena_printf(arena, "a link of node %s failed (%s)", node, detail);
 	if (fault->kind == MU__FAULT_KIND__FAULT_HANG)
 		return mu_arena_printf(arena, "hung (%s)", detail);
 	return mu_arena_printf(arena, "node %s failed its health check (%s)", node, detail);

@@ -8,6 +8,7 @@
 enum mu_run_cause {
 	MU_RUN_NODE_FAULT,
 	MU_RUN_GPU_FAULT,
+	MU_RUN_LINK_FAULT,
 	MU_RUN_HEALTH_CHECK,
 	MU_RUN_PREEMPTION,
 	MU_RUN_HANG,
@@ -39,7 +40,8 @@ const char *mu_run_cause_text(uint32_t state, const Mu__RunFault *fault, const c
 /* Whether CAUSE is what the run's RunFault describes. */
 static inline int mu_run_cause_is_fault(enum mu_run_cause cause)
 {
-	return cause == MU_RUN_GPU_FAULT || cause == MU_RUN_HEALTH_CHECK || cause == MU_RUN_HANG;
+	return cause == MU_RUN_GPU_FAULT || cause == MU_RUN_LINK_FAULT || cause == MU_RUN_HEALTH_CHECK ||
+	       cause == MU_RUN_HANG;
 }
 
 #endif

@@ -40,6 +40,7 @@ static void clear_auto_drain(Mu__NodeRow *row)
 	SCH_SET(row, auto_drain_usec, 0);
 	SCH_SET(row, auto_drain_uid, 0);
 	SCH_SET(row, auto_drain_cause, MU__DRAIN_CAUSE__DRAIN_OTHER);
+	sch__replace(&row->drained_for, NULL);
 }
 
 void sch__drain_set_withheld(struct sch_state *st, struct sch_node *n, int64_t usec, uint32_t job)
@@ -75,6 +76,16 @@ static uint32_t share_of(int64_t percent, uint32_t nodes, uint32_t least)
 static uint32_t cluster_limit(const struct sch_state *st)
 {
 	return share_of(mu_conf_MusterDrainPercent(sch__conf(st)), st->node_count, 2);
+}
+
+bool sch__drain_has_room(const struct sch_state *st)
+{
+	uint32_t all = 0;
+
+	for (uint32_t rank = mu_bits_next(&st->auto_drained, 0); rank != UINT32_MAX;
+	     rank = mu_bits_next(&st->auto_drained, rank + 1))
+		all += is_auto_drained(st->by_rank[rank]->row);
+	return all < cluster_limit(st);
 }
 
 static enum sch_drain_result check_limits(const struct sch_state *st, int64_t now, const struct sch_job *j,

@@ -24,6 +24,9 @@ struct sch_drain {
 /* Drains N whatever the limits say, for hardware that must not be used. */
 void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason);
 
+/* Whether MusterDrainPercent allows another automatic drain. */
+bool sch__drain_has_room(const struct sch_state *st);
+
 /* Drains N because of what happened to J there, if the limits allow it. */
 enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
 					       const struct sch_drain *drain);

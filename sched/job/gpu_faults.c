@@ -2,15 +2,18 @@
 #include "sched/job/gpu_faults.h"
 
 #include "proto/config/keys.h"
+#include "proto/value/condition.h"
 #include "proto/value/power.h"
 #include "sched/fault/drain.h"
 #include "sched/gpu_status.h"
 #include "sched/job/hardware_fault.h"
+#include "sched/node/fabric_outage.h"
 #include "sched/node/gpu_fault_row.h"
 #include "sched/node/power_request.h"
 #include "sched/node/reason.h"
 #include "sched/node/transition.h"
 #include "sched/record/intern.h"
+#include "sched/state/conditions.h"
 #include "sched/state/digest.h"
 #include "sched/state/gpu_hold.h"
 #include "sched/state/room.h"
@@ -36,7 +39,38 @@ static void note_waiting_jobs(struct sch_ev *ev, const struct sch_node *n, const
 	}
 }
 
-/* Drops what N has reported of its GPUs. Its agent reports what is left once it has followed the resume. */
+static void set_conditions(struct sch_ev *ev, struct sch_node *n, Mu__NodeCondition *const *list,
+			   size_t count)
+{
+	bool had_fabric_condition = sch__condition_of(n->row, MU__CONDITION_KIND__CONDITION_FABRIC) != NULL;
+
+	sch__conditions_set(ev, n->row, list, count);
+	sch__fabric_outage_follow(ev, n, had_fabric_condition);
+}
+
+/* WAS_LASTING: the previous registration had a lasting condition of a link. */
+static void note_link_fault(struct sch_ev *ev, struct sch_node *n, bool was_lasting)
+{
+	const Mu__NodeCondition *lasting = sch__lasting_link_condition(n->row);
+
+	if (!lasting || sch__drained_for(n->row))
+		return;
+	if (n->row->fault_is_of_link && n->row->gpu_fault_is_common && !was_lasting)
+		sch__gpu_fault_clear(ev, n);
+	sch__link_fault_set(ev, n, mu_condition_text(lasting, ev->arena));
+}
+
+/* The condition may be over when its fault drains the node. */
+static void name_fault(Mu__NodeRow *row)
+{
+	const Mu__NodeCondition *cause =
+	    row->fault_is_of_link ? sch__lasting_link_condition(row) : sch__lasting_condition(row);
+
+	if (row->gpu_fault && !row->fault_condition && cause)
+		sch__replace(&row->fault_condition, cause->name);
+}
+
+/* Drops what N has reported of its GPUs and links. Its agent reports what is left once it has followed the resume. */
 static void forget_conditions(struct sch_ev *ev, struct sch_node *n)
 {
 	Mu__NodeRow *row = n->row;
@@ -47,6 +81,7 @@ static void forget_conditions(struct sch_ev *ev, struct sch_node *n)
 	sch__replace(&row->gpu_wait, NULL);
 	SCH_SET(row, gpu_wait_usec, 0);
 	SCH_SET(row, gpu_wait_drains, false);
+	set_conditions(ev, n, NULL, 0);
 	sch__gpu_fault_clear(ev, n);
 }
 
@@ -57,6 +92,7 @@ void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeR
 	const char *wait =
 	    sch__same(r->gpu_wait, NULL) ? NULL : mu_arena_printf(ev->arena, "%.300s", r->gpu_wait);
 	bool drains = wait && r->gpu_wait_drains, drained_before = row->gpu_wait_drains;
+	bool link_was_lasting = sch__lasting_link_condition(row) != NULL;
 
 	if (r->has_seen_pos && r->seen_pos < row->gpu_resume_pos) {
 		forget_conditions(ev, n);
@@ -67,6 +103,7 @@ void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeR
 		SCH_SET(row, gpu_wait_usec, wait ? ev->now : 0);
 	sch__replace(&row->gpu_wait, wait);
 	SCH_SET(row, gpu_wait_drains, drains);
+	set_conditions(ev, n, r->condition, r->n_condition);
 	note_waiting_jobs(ev, n, r);
 	/* After a common fault has ended, the next one has its own start time and is judged again. */
 	if (row->gpu_fault_is_common && !was_faulty && (broken || drains))
@@ -79,6 +116,8 @@ void sch__gpus_registered(struct sch_ev *ev, struct sch_node *n, const Mu__NodeR
 	} else if (row->gpu_fault) {
 		sch__gpu_review_at(ev->st, ev->now);
 	}
+	note_link_fault(ev, n, link_was_lasting);
+	name_fault(row);
 	sch__node_changed(ev->st, n);
 }
 
@@ -130,7 +169,7 @@ static bool faults_are_common(const struct sch_state *st)
 		if (!counts(st->node[i]))
 			continue;
 		all++;
-		faulty += st->node[i]->row->gpu_fault != NULL;
+		faulty += st->node[i]->row->gpu_fault && !st->node[i]->row->fault_is_of_link;
 	}
 	return is_most(faulty, all) && mu_conf_MusterOutageHold(sch__conf(st));
 }
@@ -156,6 +195,10 @@ static bool drain(struct sch_ev *ev, struct sch_node *n)
 	const struct sch_drain lasting = {.reason = row->gpu_fault};
 	uint32_t flags = row->flags;
 
+	if (row->fault_is_of_link && !(flags & NODE_FLAG_DRAIN) && !sch__drain_has_room(ev->st)) {
+		sch__gpu_review_at(ev->st, ev->now + DRAIN_AFTER_SEC * SCH_USEC);
+		return false;
+	}
 	/* The drain of an invalid node ends with its next valid registration, so this one replaces it. */
 	if (row->flags & NODE_FLAG_INVALID_REG && sch__reason_is_invalid(row))
 		row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
@@ -193,6 +236,8 @@ static void review_node(struct sch_ev *ev, struct sch_node *n, bool is_common)
 	sch__work_spend(ev->st, SCH_COST_CHANGE);
 	if (!row->gpu_fault_is_common && !drain(ev, n) && sch__gpu_fault_lasts(row))
 		return;
+	if (row->auto_drain_usec == ev->now && sch__same(row->reason, row->gpu_fault))
+		sch__replace(&row->drained_for, row->fault_condition);
 	sch__gpu_fault_clear(ev, n);
 }
 
@@ -203,17 +248,31 @@ void sch__gpu_faults_review(struct sch_ev *ev)
 	if (!st->cluster->gpu_review_usec || st->cluster->gpu_review_usec > ev->now)
 		return;
 	SCH_SET(st->cluster, gpu_review_usec, 0);
-	bool is_common = faults_are_common(st);
+	if (!sch__fabric_outages_review(ev)) {
+		SCH_SET(st->cluster, gpu_review_usec, ev->now);
+		return;
+	}
+	bool gpus_are_common = faults_are_common(st);
 
 	for (uint32_t i = 0; i < st->node_count; i++) {
-		if (!st->node[i]->row->gpu_fault)
+		const Mu__NodeRow *row = st->node[i]->row;
+
+		if (!row->gpu_fault)
 			continue;
 		if (!sch__work_left(st)) {
 			SCH_SET(st->cluster, gpu_review_usec, ev->now);
 			return;
 		}
-		review_node(ev, st->node[i], is_common);
+		review_node(ev, st->node[i], row->fault_is_of_link ? row->fabric_outage : gpus_are_common);
 	}
+}
+
+static bool is_held_only_for_links(const Mu__NodeRow *row)
+{
+	if (sch__condition_of(row, MU__CONDITION_KIND__CONDITION_GPU) ||
+	    (row->gpu_fault && !row->fault_is_of_link))
+		return false;
+	return row->fault_is_of_link || sch__condition(row);
 }
 
 struct sch_gpu_status sch_gpu_status(const struct sch_state *st)
@@ -226,7 +285,7 @@ struct sch_gpu_status sch_gpu_status(const struct sch_state *st)
 		if (!counts(st->node[i]))
 			continue;
 		status.nodes++;
-		if (!sch__gpu_hold(row))
+		if (!sch__gpu_hold(row) || is_held_only_for_links(row))
 			continue;
 		status.held++;
 		status.node = row->name;

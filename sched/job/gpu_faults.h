@@ -1,10 +1,13 @@
-/* sched/job/gpu_faults.h: when a GPU fault ends runs and drains its node, from SCH_LEVEL_GPU_STATES on.
+/* sched/job/gpu_faults.h: when the fault of a GPU or a link ends runs and drains its node, from SCH_LEVEL_GPU_STATES on.
  *
  * A fault holds its node at once (sched/state/gpu_hold.h). What cannot be undone waits for the reports of the other
  * nodes: runs on broken GPUs end after a few seconds, and the node is drained after a minute. If most GPU nodes have a
  * fault by then, it is common. A common fault drains no node, and ends runs only after MusterOutageHold, or once an
  * operator has set the node to FAIL. From SCH_LEVEL_GPU_OVERRIDES on, the drain limits apply to a fault that arose under
  * a job. A node that they keep from being drained is held for as long as it reports the fault.
+ *
+ * A condition of a link that will not end by itself is a fault too. It ends no run, it is common during an outage of the
+ * fabric (sched/node/fabric_outage.h), and MusterDrainPercent always applies to it.
  *
  * A review visits every node. Reviews are due at whole seconds, so many faults share one. */
 #ifndef SCHED_JOB_GPU_FAULTS_H

@@ -142,6 +142,9 @@ void sch__hardware_judge_report(struct sch_ev *ev, struct sch_job *j, struct sch
 		take_gpu_fault(ev, j, n, report->gpu_fault, true);
 	else if (report->gpu_error && has_failed_on(ev->st, j, n))
 		take_gpu_fault(ev, j, n, report->gpu_error, false);
+	else if (report->link_error && has_failed_on(ev->st, j, n))
+		sch__fault_note(ev->st, j, MU__FAULT_KIND__FAULT_LINK, n->row->name,
+				mu_arena_printf(ev->arena, "%.200s", report->link_error));
 	else if (unfit)
 		sch__fault_note(ev->st, j, MU__FAULT_KIND__FAULT_HEALTH, n->row->name, unfit);
 	blame_node(ev, j, n);

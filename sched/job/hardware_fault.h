@@ -1,5 +1,5 @@
-/* sched/job/hardware_fault.h: what a faulty GPU or a failed health check does to a run. Every job records the fault.
- * One with automatic resume (sched/fault/resume.h) also ends as NODE_FAIL, and is requeued. */
+/* sched/job/hardware_fault.h: what a faulty GPU or link, or a failed health check, does to a run. Every job records the
+ * fault. One with automatic resume (sched/fault/resume.h) also ends as NODE_FAIL, and is requeued. */
 #ifndef SCHED_JOB_HARDWARE_FAULT_H
 #define SCHED_JOB_HARDWARE_FAULT_H
 

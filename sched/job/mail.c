@@ -74,7 +74,8 @@ uint32_t sch__mail_node_failure(struct sch_ev *ev, struct sch_job *j)
 	/* Slurm reports a lost node as a failure even if the job is requeued. It has no mail for the other faults. */
 	bool survives_fault =
 	    sch__since(ev->st, SCH_LEVEL_END_CAUSE) && j->requeue_after &&
-	    (sch__fault_is(j, MU__FAULT_KIND__FAULT_GPU) || sch__fault_is(j, MU__FAULT_KIND__FAULT_HEALTH));
+	    (sch__fault_is(j, MU__FAULT_KIND__FAULT_GPU) || sch__fault_is(j, MU__FAULT_KIND__FAULT_HEALTH) ||
+	     sch__fault_is(j, MU__FAULT_KIND__FAULT_LINK));
 
 	if (types & (END | FAIL))
 		errands |= survives_fault ? SCH_ERRAND(MAIL_NODE_REQUEUE) : SCH_ERRAND(MAIL_NODE_FAIL);

@@ -15,7 +15,9 @@ void sch__gpu_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault
 {
 	Mu__NodeRow *row = n->row;
 
-	if (!row->gpu_fault) {
+	if (!row->gpu_fault || row->fault_is_of_link) {
+		SCH_SET(row, fault_is_of_link, false);
+		sch__replace(&row->fault_condition, NULL);
 		sch__replace(&row->gpu_fault, fault);
 		SCH_SET(row, gpu_fault_usec, ev->now);
 		SCH_SET(row, gpu_fault_is_common, false);
@@ -27,8 +29,19 @@ void sch__gpu_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault
 	sch__gpu_review_at(ev->st, ev->now);
 }
 
+void sch__link_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault)
+{
+	if (n->row->gpu_fault)
+		return;
+	sch__gpu_fault_set(ev, n, fault, 0, 0);
+	SCH_SET(n->row, fault_is_of_link, true);
+	SCH_SET(n->row, gpu_runs_judged, true); /* A link ends no run. */
+}
+
 void sch__gpu_fault_clear(struct sch_ev *ev, struct sch_node *n)
 {
+	SCH_SET(n->row, fault_is_of_link, false);
+	sch__replace(&n->row->fault_condition, NULL);
 	sch__replace(&n->row->gpu_fault, NULL);
 	SCH_SET(n->row, gpu_fault_usec, 0);
 	SCH_SET(n->row, gpu_fault_job, 0);

@@ -3,9 +3,12 @@
 
 #include "proto/value/handover.h"
 #include "proto/value/power.h"
+#include "sched/state/conditions.h"
 
 bool sch__gpu_fault_lasts(const Mu__NodeRow *row)
 {
+	if (row->fault_is_of_link)
+		return sch__lasting_link_condition(row) != NULL;
 	for (size_t g = 0; g < row->n_gres; g++)
 		for (size_t u = 0; u < row->gres[g]->n_unit; u++)
 			if (!sch__same(row->gres[g]->unit[u]->fault, NULL))
@@ -27,6 +30,10 @@ void sch__gpu_hold_show(Mu__NodeRow *copy, struct mu_arena *arena)
 	const char *hold = sch__gpu_hold(copy);
 	int64_t since_usec = hold == copy->gpu_fault ? copy->gpu_fault_usec : copy->gpu_wait_usec;
 
+	if (hold && copy->common_switch)
+		hold = mu_arena_printf(arena, "outage at switch %s: %s", copy->common_switch, hold);
+	else if (hold && copy->fabric_outage)
+		hold = mu_arena_printf(arena, "outage of the fabric: %s", hold);
 	if (copy->base_state == NODE_DOWN)
 		hold = NULL;
 	if (mu_node_is_of_slurm(copy)) {

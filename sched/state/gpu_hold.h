@@ -1,4 +1,4 @@
-/* sched/state/gpu_hold.h: a node takes no new jobs while one of its GPUs is not healthy.
+/* sched/state/gpu_hold.h: a node takes no new jobs while one of its GPUs or links is not healthy.
  *
  * The hold is not a drain. It changes neither the flags nor the reason of the node, so its end cannot lift anybody's
  * drain. Users see it as one, because the packed row of a held node has the flag DRAIN and the hold's reason. */
@@ -9,7 +9,8 @@
 
 /* Why the node of ROW is held, or NULL. */
 const char *sch__gpu_hold(const Mu__NodeRow *row);
-/* Whether the node of ROW still reports a GPU that is broken, or that will not become ready by itself. */
+/* Whether the node of ROW still reports a GPU that is broken, or that will not become ready by itself.
+ * If the fault that awaits its review is that of a link, the question is about its links. */
 bool sch__gpu_fault_lasts(const Mu__NodeRow *row);
 
 /* Makes COPY, a shallow copy of a node's row, look drained if it is held, or if Slurm manages it. */

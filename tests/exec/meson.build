@@ -11,6 +11,7 @@ test('exec agent', seeded, args: [exec_agent, agent_exe], suite: 'root', timeout
 test('exec run machine', executable('test_exec_run_machine', 'run/machine.c', dependencies: [exec_dep, criterion_dep]), timeout: 120)
 test('exec oci', executable('test_exec_oci', 'oci/config.c', dependencies: [oci_dep, criterion_dep]))
 test('exec cpus', executable('test_exec_cpus', 'hardware/cpus.c', dependencies: [exec_dep, criterion_dep]))
+test('exec links', executable('test_exec_links', 'hardware/links.c', dependencies: [exec_dep, criterion_dep]), timeout: 120)
 test('exec gpu meter', executable('test_exec_gpu_meter', 'hardware/gpu_meter.c', dependencies: [exec_dep, criterion_dep]))
 test('exec gpu energy', executable('test_exec_gpu_energy', 'hardware/gpu_energy.c', dependencies: [exec_dep, criterion_dep]))
 executable('bench_gpu_reports', '../bench/gpu_reports.c', dependencies: exec_dep)

@@ -166,6 +166,8 @@ struct agent_attempt {
 	bool images_removed;
 	bool forced; /* the agent itself has sent SIGKILL to its processes */
 	int64_t gpu_start_boot_usec; /* since when its start has waited for its GPUs; 0: it has not */
+	uint64_t link_request;	     /* the scan of the links that its end waits for; 0: none */
+	int64_t link_wait_boot_usec; /* until when */
 	bool awaits_gpus;	     /* one of them is known not to be healthy */
 	bool waits_for_gpus;	     /* its epilog starts when the agent has let go of them */
 	bool gpus_checked;	     /* a monitor has had its GPUs at its end, or none can */

@@ -7,6 +7,7 @@
 #include "log/ctld/metrics/samples.h"
 #include "log/net/metrics.h"
 #include "proto/base/map.h"
+#include "proto/value/condition.h"
 #include "proto/value/gpu_drain.h"
 #include "proto/value/handover.h"
 #include "proto/value/power.h"
@@ -33,6 +34,7 @@ enum family {
 	NODE_STATE,
 	NODE_POWER,
 	NODE_DRAIN,
+	NODE_CONDITION,
 	NODE_SUSPECT,
 	NODE_CPUS,
 	NODE_MEMORY,
@@ -92,6 +94,8 @@ static const struct {
 		    "1 for the power state of a node that is not up."},
     [NODE_DRAIN] = {"muster_node_drain", "node", "kind", CTL_BY_NODE, false,
 		    "1 for a drained or draining node, with the kind of its reason."},
+    [NODE_CONDITION] = {"muster_node_condition", "node", "condition", CTL_BY_NODE, false,
+			"The number of the node's GPUs and links that have this condition."},
     [NODE_SUSPECT] = {"muster_node_suspect", "node", "reason", CTL_BY_NODE, false,
 		      "1 for a node that is chosen last because jobs failed there."},
     [NODE_CPUS] = {"muster_node_cpus", "node", "state", CTL_BY_NODE, false, "CPUs of the node."},
@@ -333,6 +337,8 @@ static const char *drain_kind(const Mu__NodeRow *n)
 {
 	if (n->flags & NODE_FLAG_INVALID_REG || n->reason_kind == MU__REASON_KIND__INVALID)
 		return "invalid";
+	if (mu_node_has_link_fault(n))
+		return "link";
 	if (has_gpu_fault(n))
 		return "gpu";
 	if (n->resting)
@@ -376,6 +382,8 @@ static void add_node(void *arg, const ProtobufCMessage *row)
 	*value(w, NODE_STATE, n->name, state) = 1;
 	if (n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL))
 		*value(w, NODE_DRAIN, n->name, drain_kind(n)) = 1;
+	for (size_t i = 0; i < n->n_condition; i++)
+		*value(w, NODE_CONDITION, n->name, n->condition[i]->name) += 1;
 	/* The reason is one of a fixed set of texts. Before feature version 6 there is none. */
 	if (node.available && n->suspect_until_usec > w->now_usec)
 		*value(w, NODE_SUSPECT, n->name, n->suspect_reason ? n->suspect_reason : "jobs failed") = 1;

@@ -82,6 +82,8 @@ static void register_with_fault(struct ctl *c, struct ctl_req *req, const Mu__No
 	registration.seen_pos = sch_pos(c->st);
 	registration.gpu_wait = row->gpu_wait;
 	registration.has_gpu_wait_drains = registration.gpu_wait_drains = row->gpu_wait_drains;
+	registration.condition = row->condition;
+	registration.n_condition = row->n_condition;
 	hold_all_runs(c, row, &registration, &req->arena);
 	ask.node = &registration;
 	request.ask_case = MU__REQUEST__ASK_REGISTER;

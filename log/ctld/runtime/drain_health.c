@@ -4,6 +4,7 @@
 #include "log/ctld/runtime/health.h"
 #include "log/os/clock.h"
 #include "sched/drain_status.h"
+#include "sched/fabric_status.h"
 #include "sched/gpu_status.h"
 #include "sched/idle_status.h"
 
@@ -19,6 +20,26 @@ static void check_gpus(const struct sch_state *state)
 				 status.held, status.nodes, status.node, status.reason);
 	else
 		ctl_health_clear(MU_HEALTH_GPU_OUTAGE);
+}
+
+static void check_fabric(const struct sch_state *state)
+{
+	struct sch_fabric_status status = sch_fabric_status(state);
+
+	if (!status.node)
+		ctl_health_clear(MU_HEALTH_FABRIC_OUTAGE);
+	else if (status.node->common_switch)
+		ctl_health_raise(
+		    MU_HEALTH_FABRIC_OUTAGE,
+		    "%u nodes have lost links together, %u of them at switch %s, such as %s (%s on %s)",
+		    status.nodes, status.nodes_of_switch, status.node->common_switch, status.node->name,
+		    status.condition->name, status.condition->device);
+	else
+		ctl_health_raise(MU_HEALTH_FABRIC_OUTAGE,
+				 "%u nodes have lost links together, such as %s (%s on %s); the topology "
+				 "names no common switch",
+				 status.nodes, status.node->name, status.condition->name,
+				 status.condition->device);
 }
 
 static void check_idle_jobs(const struct sch_state *state)
@@ -59,6 +80,7 @@ void ctl_drain_health_check(const struct sch_state *state)
 
 	if (!state) {
 		ctl_health_clear(MU_HEALTH_GPU_OUTAGE);
+		ctl_health_clear(MU_HEALTH_FABRIC_OUTAGE);
 		ctl_health_clear(MU_HEALTH_DRAIN_LIMIT);
 		ctl_health_clear(MU_HEALTH_NODE_SUSPECT);
 		ctl_health_clear(MU_HEALTH_TEMPORARY_DRAIN);
@@ -71,6 +93,7 @@ void ctl_drain_health_check(const struct sch_state *state)
 		return;
 	due_usec = now + 1000000;
 	check_gpus(state);
+	check_fabric(state);
 	check_idle_jobs(state);
 	struct sch_drain_status status = sch_drain_status(state);
 

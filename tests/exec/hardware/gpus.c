@@ -260,7 +260,7 @@ static void observed(const Mu__GpuReport *news, const char *want)
 	for (size_t i = 0; i < news->n_fault; i++) {
 		const Mu__GpuFault *f = news->fault[i];
 		if (f->has_condition)
-			mu_buf_printf(&text, "%u:%s;", f->card, mu_gpu_state_text(mu_gpu_rule(f->condition)->state));
+			mu_buf_printf(&text, "%u:%s;", f->card, mu_device_state_text(mu_condition_rule(f->condition)->state));
 		else if (f->has_xid || f->uncorrected)
 			mu_buf_printf(&text, "%u:%s %llu;", f->card, f->has_xid ? "Xid" : "ECC",
 				      (unsigned long long)(f->has_xid ? f->xid : f->uncorrected));
@@ -324,7 +324,7 @@ static void nvml_faults(struct mu_arena *arena, const Mu__GpuReport *cards)
 	    {"fabric card=1 state=3\n", ""},
 	    {"fabric card=1 state=3 health=0x80\n", ""},
 	    {"fabric card=1 state=3 health=0x1aa\n", ""},
-	    {"fabric card=1 state=3 health=0x1a9\n", "1:healthy;"},
+	    {"fabric card=1 state=3 health=0x1a9\n", "1:not ready;"},
 	    {"fabric card=1 state=3 health=0x1a6\n", "1:healthy;"},
 	    {"fabric card=1 state=3 health=0x16a\n", "1:healthy;"},
 	    {"fabric card=1 state=3 health=0x19a\n", "1:not ready;"},
@@ -343,7 +343,8 @@ static void nvml_faults(struct mu_arena *arena, const Mu__GpuReport *cards)
 		Mu__GpuReport news = look(mu_arena_printf(arena, "device card=1 error=%d\n", code), cards, arena);
 		bool broken = false;
 		for (size_t i = 0; i < news.n_fault; i++)
-			broken = broken || mu_gpu_rule(news.fault[i]->condition)->state == MU_GPU_BROKEN;
+			broken =
+			    broken || mu_condition_rule(news.fault[i]->condition)->state == MU_DEVICE_BROKEN;
 		CHECK(broken == (code == 6 || code == 15 || code == 16), "return code %d", code);
 	}
 	/* A monitor of one MIG instance numbers it 0. */
@@ -363,7 +364,7 @@ static void xids(void)
 	static const uint32_t stay[] = {8, 11, 13, 25, 31, 32, 43, 45, 63, 68, 69, 92, 93, 94, 121, 137, 154};
 	struct exe_xid_record r;
 	for (size_t i = 0; i < sizeof drain / sizeof *drain; i++)
-		CHECK(mu_gpu_rule(exe_xid_condition(drain[i], NULL, NULL))->state == MU_GPU_BROKEN, "Xid %u is not broken", drain[i]);
+		CHECK(mu_condition_rule(exe_xid_condition(drain[i], NULL, NULL))->state == MU_DEVICE_BROKEN, "Xid %u is not broken", drain[i]);
 	for (size_t i = 0; i < sizeof stay / sizeof *stay; i++)
 		CHECK(!exe_xid_condition(stay[i], NULL, NULL), "Xid %u drains", stay[i]);
 	CHECK(exe_xid_condition(175, NULL, NULL) == MU_GPU_UNKNOWN_XID && exe_xid_condition(999, NULL, NULL) == MU_GPU_UNKNOWN_XID,
@@ -392,14 +393,14 @@ static void xids(void)
 
 static void report_only_names(void)
 {
-	uint32_t rows = 0;
+	uint64_t rows = 0;
 	char words[1024];
-	for (uint32_t i = 0; i < MU_GPU_CONDITION_COUNT; i++)
-		rows |= mu_gpu_rule(i)->state == MU_GPU_HEALTHY ? 0 : MU_GPU_BIT(i);
+	for (uint32_t i = 0; i < MU_CONDITION_COUNT; i++)
+		rows |= mu_condition_rule(i)->state == MU_DEVICE_HEALTHY ? 0 : MU_CONDITION_BIT(i);
 	snprintf(words, sizeof words, "%s", mu_conf_keys[MU_KEY_MusterGpuReportOnly].words + strlen("ALL "));
 	for (char *p = words; (p = strchr(p, ' '));)
 		*p = ',';
-	CHECK(mu_gpu_conditions_parse(words) == rows, "MusterGpuReportOnly does not accept the rows of gpu_conditions.def");
+	CHECK(mu_conditions_parse(words) == rows, "MusterGpuReportOnly does not accept the rows of conditions.def");
 }
 
 /* ---- what a node makes of them ---- */

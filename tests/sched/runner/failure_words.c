@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/value/condition.h"
 #include "proto/value/failure.h"
 #include "proto/value/run_xids.h"
 #include "proto/value/states.h"
@@ -61,8 +62,29 @@ void story_gpu_errors(struct story *s, char **word, Mu__AttemptEnded *report)
 	error.detail = (char *)story_value(word, "gpuerror");
 	if (error.detail)
 		report->gpu_error = mu_arena_dup(&s->arena, &error, sizeof error);
+	report->link_error = (char *)story_value(word, "linkerror");
 	if (xid)
 		mu_run_xids_add(&report->xids, report->node, 0, (uint32_t)strtoul(xid, NULL, 10), &s->arena);
+}
+
+static void add_link_condition(struct story *s, const char *name, bool drains,
+			       Mu__NodeRegistered *registration)
+{
+	const struct mu_condition_rule *rule =
+	    mu_condition_rule(mu_conditions_gravest(mu_conditions_parse(name)));
+	Mu__NodeCondition *c = NEW(s, Mu__NodeCondition, mu__node_condition__init);
+
+	c->name = (char *)rule->name;
+	c->device = (char *)"mlx5_0/1";
+	c->detail = (char *)rule->text;
+	SET(c, kind, rule->kind);
+	SET(c, holds, true);
+	SET(c, drains, drains);
+	registration->condition =
+	    (Mu__NodeCondition **)mu_arena_dup(&s->arena, (const void *)&c, sizeof(void *));
+	registration->n_condition = 1;
+	if (!registration->gpu_wait)
+		registration->gpu_wait = mu_condition_text(c, &s->arena);
 }
 
 void story_node_health(struct story *s, char **word, Mu__NodeRegistered *registration)
@@ -77,6 +99,10 @@ void story_node_health(struct story *s, char **word, Mu__NodeRegistered *registr
 	if (wait || overdue)
 		registration->gpu_wait = mu_arena_strdup(&s->arena, wait ? wait : overdue);
 	registration->has_gpu_wait_drains = registration->gpu_wait_drains = overdue != NULL;
+	if (story_value(word, "linkwait"))
+		add_link_condition(s, story_value(word, "linkwait"), false, registration);
+	if (story_value(word, "linkoverdue"))
+		add_link_condition(s, story_value(word, "linkoverdue"), true, registration);
 	if (story_value(word, "gpujob")) {
 		registration->has_gpu_fault_job = true;
 		registration->gpu_fault_job = (uint32_t)strtoul(story_value(word, "gpujob"), NULL, 10);
