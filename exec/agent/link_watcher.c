@@ -2,7 +2,6 @@
 #include "exec/agent/link_watcher.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
@@ -12,7 +11,7 @@
 #include <unistd.h>
 
 #include "log/os/clock.h"
-#include "log/os/fds.h"
+#include "log/os/spawn.h"
 
 enum { SOCKET_FD = 3, PAGE_FD = 4, STATES_MSEC = 1000 };
 
@@ -35,7 +34,7 @@ int link_watcher_main(const char *gpus)
 	struct pollfd agent = {.fd = SOCKET_FD, .events = POLLIN};
 	int64_t due_usec = 0;
 
-	if (!source.reading)
+	if (!source.reading || prctl(PR_SET_PDEATHSIG, SIGKILL))
 		return 1;
 	for (;;) {
 		if (clock_mono_usec() >= due_usec || exe_link_states_differ(&source, &scan)) {
@@ -52,45 +51,45 @@ int link_watcher_main(const char *gpus)
 	}
 }
 
-static _Noreturn void become_watcher(const char *gpus, int socket_fd, int page_fd)
+/* Returns 0 or a negated errno value. */
+static int spawn_watcher(const char *gpus, int page_fd, struct link_watcher *w)
 {
-	sigset_t none;
+	char *argv[] = {(char *)"muster-agent", (char *)"--" LINK_WATCHER_OPTION, (char *)gpus, NULL};
+	struct spawn spawn = {.argv = argv, .program = "/proc/self/exe", .isolation = SPAWN_GROUP};
+	int pair[2];
 
-	(void)sigemptyset(&none);
-	(void)sigprocmask(SIG_SETMASK, &none, NULL);
-	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	socket_fd = fcntl(socket_fd, F_DUPFD, PAGE_FD + 1);
-	page_fd = fcntl(page_fd, F_DUPFD, PAGE_FD + 1);
-	if (dup2(socket_fd, SOCKET_FD) < 0 || dup2(page_fd, PAGE_FD) < 0)
-		_exit(126);
-	fds_close_range(PAGE_FD + 1, ~0U, 0);
-	execl("/proc/self/exe", "muster-agent", "--" LINK_WATCHER_OPTION, gpus, NULL);
-	_exit(127);
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
+		return -errno;
+	spawn.fd[SOCKET_FD] = SPAWN_FD(pair[1]);
+	spawn.fd[PAGE_FD] = SPAWN_FD(page_fd);
+	int rc = spawn_start(&spawn, &w->pid);
+
+	close(pair[1]);
+	if (rc)
+		close(pair[0]);
+	else
+		w->fd = pair[0];
+	return rc;
 }
 
 int link_watcher_start(struct link_watcher *w, const char *gpus, struct mu_err *err)
 {
-	int pair[2] = {-1, -1}, page_fd = memfd_create("links", MFD_CLOEXEC);
-	char *page = page_fd >= 0 && ftruncate(page_fd, EXE_LINK_PATH_BYTES) == 0 ? map_page(page_fd) : NULL;
-	pid_t pid = page && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == 0 ? fork() : -1;
+	struct link_watcher started = {0};
+	int page_fd = memfd_create("links", MFD_CLOEXEC);
 
-	if (pid == 0)
-		become_watcher(gpus, pair[1], page_fd);
-	int code = pid < 0 ? mu_fail(err, MU_EIO, "cannot start the link watcher: %s", strerror(errno)) : 0;
+	if (page_fd >= 0 && ftruncate(page_fd, EXE_LINK_PATH_BYTES) == 0)
+		started.reading = map_page(page_fd);
+	int rc = started.reading ? spawn_watcher(gpus, page_fd, &started) : -errno;
 
 	if (page_fd >= 0)
 		close(page_fd);
-	if (pair[1] >= 0)
-		close(pair[1]);
-	if (!code) {
-		*w = (struct link_watcher){.pid = pid, .fd = pair[0], .reading = page};
+	if (rc == 0) {
+		*w = started;
 		return 0;
 	}
-	if (pair[0] >= 0)
-		close(pair[0]);
-	if (page)
-		(void)munmap(page, EXE_LINK_PATH_BYTES);
-	return code;
+	if (started.reading)
+		(void)munmap(started.reading, EXE_LINK_PATH_BYTES);
+	return mu_fail(err, MU_EIO, "cannot start the link watcher: %s", strerror(-rc));
 }
 
 void link_watcher_request(const struct link_watcher *w, uint64_t request)
