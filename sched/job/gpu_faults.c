@@ -57,7 +57,10 @@ static void note_link_fault(struct sch_ev *ev, struct sch_node *n, bool was_last
 		return;
 	if (n->row->fault_is_of_link && n->row->gpu_fault_is_common && !was_lasting)
 		sch__gpu_fault_clear(ev, n);
-	sch__link_fault_set(ev, n, mu_condition_text(lasting, ev->arena));
+	/* Unless a GPU has a condition too, the wait is about the links, and also has the remedy. */
+	bool has_own_wait = n->row->gpu_wait && !sch__condition_of(n->row, MU__CONDITION_KIND__CONDITION_GPU);
+
+	sch__link_fault_set(ev, n, has_own_wait ? n->row->gpu_wait : mu_condition_text(lasting, ev->arena));
 }
 
 /* The condition may be over when its fault drains the node. */
