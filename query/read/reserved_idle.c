@@ -212,13 +212,21 @@ static bool is_visible(const struct answer *a, const Mu__AssocRow *row)
 /* ---- rows ---- */
 
 /* The row of SPAN's reservation for PAYER, or that of its totals if PAYER is NULL. */
+/* sreport(1), Allocated */
+static bool counts_as_allocated(const struct reserved_span *span)
+{
+	return !(span->reservation->flags & (RESV_FLAG_MAINT | RESV_FLAG_IGNORE_JOBS));
+}
+
+/* A row whose time does not count as allocated has the flag MAINT, also if its reservation is hidden. */
 static Mu__UsageRow *row_of(struct bill *bill, const struct reserved_span *span, const Mu__AssocRow *payer)
 {
 	struct answer *a = bill->answer;
 	char *name = answer_hides(a, VIEW_PRIVATE_RESERVATIONS) ? "" : span->reservation->name;
+	bool is_allocated = counts_as_allocated(span);
 	char key[KEY_MAX];
 
-	snprintf(key, sizeof key, "%u\n%s", payer ? payer->id : UINT32_MAX, name);
+	snprintf(key, sizeof key, "%u %d\n%s", payer ? payer->id : UINT32_MAX, is_allocated, name);
 	Mu__UsageRow *row = mu_map_get_str(&bill->rows, key);
 
 	if (row)
@@ -228,6 +236,8 @@ static Mu__UsageRow *row_of(struct bill *bill, const struct reserved_span *span,
 	row->has_kind = true;
 	row->kind = payer ? KIND_CHARGE : KIND_IDLE;
 	row->reservation = name;
+	row->has_flags = !is_allocated;
+	row->flags = is_allocated ? 0 : RESV_FLAG_MAINT;
 	if (!payer)
 		return row;
 	row->account = payer->account;
@@ -282,8 +292,7 @@ static void count_total(struct bill *bill, const struct reserved_span *span, boo
 	const struct share whole = {0, 1};
 	Mu__UsageRow *row = row_of(bill, span, NULL);
 
-	/* sreport(1), Allocated */
-	if (!(span->reservation->flags & (RESV_FLAG_MAINT | RESV_FLAG_IGNORE_JOBS)))
+	if (counts_as_allocated(span))
 		add_share(bill->answer->arena, span, whole, &row->used, &row->n_used);
 	if (!is_charged)
 		add_share(bill->answer->arena, span, whole, &row->unused, &row->n_unused);

@@ -295,3 +295,21 @@ def test_page_every_view(t):
     b.wait_for("#reservations", "driver-update")
     equal(b.console_errors(), [], "errors in the browser's console")
     check_free_gpus(c, client)
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_page_usage_of_reservations(t):
+    """Idle reserved time is allocated, unless it is for maintenance. That holds also for a user who cannot see reservations."""
+    c = t.cluster(controllers=1, nodes=3, cpus=2, web=True, settings={"PrivateData": "reservations"})
+    c.run("sacctmgr", "-i", "add", "user", USER, "account=root").ok()
+    for words in ("nodes=n1 flags=MAINT users=" + USER, "nodes=n2 users=" + USER, "nodes=n3 users=daemon"):
+        c.run("scontrol", "create", "reservation", "starttime=now", "duration=60", *words.split()).ok()
+    start = int(time.time()) + 1
+    wait_until("two reserved seconds", 30, lambda: time.time() > start + 3)
+    c.run("scontrol", "update", "nodename=n1", "comment=later").ok()
+    for user, nodes in ((USER, 1), (None, 2)):  # Nobody is charged for n3, so only the cluster's total has it.
+        usage = rest.Client(local.web_url(c.c), rest.token_of(c, user)).get(MUSTER + "usage?from=%d&to=%d" % (start, start + 2)).ok()
+        equal([usage[name]["cpu_sec"] for name in ("allocated", "maintenance", "charged")], [4 * nodes, 4, 8], "the CPU seconds for %s" % user)
+    report = c.run("sreport", "-nP", "-t", "seconds", "cluster", "utilization", "start=uts%d" % start, "end=uts%d" % (start + 2),
+                   "format=Allocated").ok().out
+    equal(report.strip(), "8", "what sreport counts as allocated")

@@ -103,7 +103,7 @@ interface Run {
   checkpoint_sec: number | null; lost_sec: number;
 }
 interface Step {
-  id: string; name: string; state: string; nodes: string; tasks: number; start_usec: number; end_usec: number | null;
+  id: string; label: string; name: string; state: string; nodes: string; tasks: number; start_usec: number; end_usec: number | null;
   exit_code: number; signal: number; max_rss_kib: number | null;
 }
 interface GpuUse {
@@ -173,7 +173,7 @@ interface Usage { account: string; user: string; jobs: number; cpu_sec: number; 
 interface UsageBranch extends Usage { is_user: boolean; parent: string; depth: number }
 interface UsageReply extends Reply {
   has_capacity: boolean; ancestors: string[]; tree: UsageBranch[]; offset: number; total: number; cpu_series: number[]; gpu_series: number[];
-  allocated: Usage; capacity: Usage; down: Usage; maintenance: Usage; account_count: number; accounts: Usage[]; users: Usage[];
+  allocated: Usage; charged: Usage; capacity: Usage; down: Usage; maintenance: Usage; account_count: number; accounts: Usage[]; users: Usage[];
 }
 
 type IdleGpuMark = "warned" | "preemptible" | "preempted" | "reported";

@@ -40,8 +40,13 @@ static int64_t peak_kib(const Mu__StepRow *step)
 
 static void write_step(struct mu_json *j, const Mu__JobRow *job, const Mu__StepRow *step)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf id = {0};
+
+	cli_job_name(job, &id);
+	cli_put_step_suffix(step->step, &id);
 	json_object(j, NULL);
 	cli_model_step_name(j, step);
+	json_text(j, "label", (const char *)id.data);
 	json_text(j, "state", mu_job_state_long(cli_step_accounting_state(job, step)));
 	json_text(j, "nodes", step->node_list);
 	json_number(j, "tasks", step->tasks);

@@ -91,9 +91,8 @@ struct report {
 	const struct usage_branch *top; /* the account that was asked for */
 	struct sums accounts, users;	/* below TOP, each without its sub-accounts */
 	struct usage_sum allocated, capacity, down;
-	struct usage_sum maintenance; /* of ALLOCATED: the idle time of maintenance reservations */
-	struct mu_map maintenance_names;
-	bool has_capacity; /* for all the time in which jobs ran */
+	struct usage_sum maintenance; /* idle time that is charged, but not allocated */
+	bool has_capacity;	      /* for all the time in which jobs ran */
 	int64_t *cpu_series, *gpu_series;
 	size_t intervals; /* 0 if there is no series */
 };
@@ -103,7 +102,6 @@ static void report_done(struct report *report)
 	usage_tree_done(&report->tree);
 	sums_done(&report->accounts);
 	sums_done(&report->users);
-	mu_map_clear(&report->maintenance_names);
 }
 
 static int read_borders(struct web_request *r, Mu__Query *query)
@@ -125,10 +123,7 @@ static void add_jobs(struct report *report, struct mu_arena *arena, const Mu__Us
 {
 	if (usage_tree_depth(report->top, usage_tree_add(&report->tree, row)) < 0)
 		return;
-	usage_sum_add(&report->allocated, row);
-	if (row->kind == ROW_IDLE_CHARGE && row->reservation &&
-	    mu_map_get_str(&report->maintenance_names, row->reservation))
-		usage_sum_add(&report->maintenance, row);
+	usage_sum_add(row->flags & RESV_FLAG_MAINT ? &report->maintenance : &report->allocated, row);
 	usage_sum_add(find_sum(&report->accounts, arena, row->account, NULL), row);
 	if (row->user)
 		usage_sum_add(find_sum(&report->users, arena, row->account, row->user), row);
@@ -140,26 +135,24 @@ static void add_jobs(struct report *report, struct mu_arena *arena, const Mu__Us
 	}
 }
 
-/* sreport(1), Allocated: the idle time of these reservations is charged, but does not count as allocated. */
-static void find_maintenance(struct report *report, const struct report_rows *rows)
+/* sreport(1), Allocated: the idle time of a reservation counts for the cluster even if no account pays for it. */
+static void add_uncharged_time(struct report *report, const Mu__UsageRow *row)
 {
-	for (size_t i = 0; i < rows->count; i++) {
-		const Mu__UsageRow *row = rows->row[i];
+	Mu__UsageRow uncharged = {.used = row->unused, .n_used = row->n_unused};
 
-		if (row->kind == VIEW_USAGE_RESERVATION && row->reservation &&
-		    row->flags & (RESV_FLAG_MAINT | RESV_FLAG_IGNORE_JOBS))
-			mu_map_put_str(&report->maintenance_names, row->reservation, report);
-	}
+	if (!(row->flags & RESV_FLAG_MAINT) && strcmp(report->top->sum.account, "root") == 0)
+		usage_sum_add(&report->allocated, &uncharged);
 }
 
 static void add_rows(struct report *report, struct mu_arena *arena, const struct report_rows *rows)
 {
-	find_maintenance(report, rows);
 	for (size_t i = 0; i < rows->count; i++) {
 		const Mu__UsageRow *row = rows->row[i];
 
 		if (row->kind == VIEW_USAGE_JOBS || row->kind == ROW_IDLE_CHARGE) {
 			add_jobs(report, arena, row);
+		} else if (row->kind == ROW_RESERVED_IDLE) {
+			add_uncharged_time(report, row);
 		} else if (row->kind == VIEW_USAGE_DOWN) {
 			usage_sum_add(&report->down, row);
 		} else if (row->kind == VIEW_USAGE_CLUSTER) {
@@ -231,6 +224,7 @@ int view_usage(struct web_request *r)
 
 	struct mu_json j = view_reply(r);
 	write_sum(&j, "allocated", &report.allocated);
+	write_sum(&j, "charged", &report.top->sum);
 	write_sum(&j, "maintenance", &report.maintenance);
 	write_sum(&j, "capacity", &report.capacity);
 	write_sum(&j, "down", &report.down);

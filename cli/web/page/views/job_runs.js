@@ -55,7 +55,7 @@ export const stepsCard = (run, nowUsec) => run.steps.length > 0 && h("div", { id
     ["Peak of the largest task", run.max_rss_kib && peakMemory(run.max_rss_kib)],
   ]),
   table([
-    { label: "Step", cell: (step) => step.id },
+    { label: "Step", cell: (step) => step.label },
     { label: "Name", cell: (step) => clipped(step.name) },
     { label: "State", cell: (step) => badge(step.state) },
     { label: "Nodes", cell: (step) => nodesLink(step.nodes), kind: "text" },

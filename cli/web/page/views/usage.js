@@ -25,8 +25,7 @@ function totalTiles({ allocated, maintenance, capacity, down, has_capacity: hasC
   const share = (/** @type {number} */ part, /** @type {number} */ whole) => hasCapacity && whole > 0 && `${percent(part, whole)} of capacity`;
   /** @type {[string, Child, Child?][]} */
   const items = [];
-  const cpuSec = allocated.cpu_sec - maintenance.cpu_sec;
-  const gpuSec = allocated.gpu_sec - maintenance.gpu_sec;
+  const { cpu_sec: cpuSec, gpu_sec: gpuSec } = allocated;
   if (capacity.gpu_sec || allocated.gpu_sec) {
     items.push(["GPU-hours allocated", hours(gpuSec), share(gpuSec, capacity.gpu_sec)],
       ["GPU-hours held but idle", hours(allocated.idle_gpu_sec), `${percent(allocated.idle_gpu_sec, gpuSec)} of allocated`]);
@@ -41,7 +40,7 @@ function totalTiles({ allocated, maintenance, capacity, down, has_capacity: hasC
 
 /** @param {UsageReply} reply @param {ReturnType<divide>} division */
 function chartCard(reply, { borders, unit, isDaily }) {
-  const [name, series] = reply.allocated.gpu_sec > 0 ? ["GPU-hours", reply.gpu_series] : ["CPU-hours", reply.cpu_series];
+  const [name, series] = reply.charged.gpu_sec > 0 ? ["GPU-hours", reply.gpu_series] : ["CPU-hours", reply.cpu_series];
   const label = (/** @type {number} */ usec) => (isDaily ? isoDate(usec) : isoDate(usec).slice(0, 7));
   return series.some(Boolean) && card(`${name} by ${unit}`,
     columnChart(series.map((value, i) => ({ label: label(borders[i]), value, text: `${hours(value)} ${name}` }))));
@@ -49,10 +48,10 @@ function chartCard(reply, { borders, unit, isDaily }) {
 
 /** @param {UsageReply} reply */
 function treeCard(reply) {
-  const { allocated } = reply;
+  const { charged } = reply;
   if (!reply.account_count) return card("GPU-hours by account", emptyState("No usage in this period", "No job that you may see ran in it."));
-  const hasGpus = allocated.gpu_sec > 0;
-  const whole = (hasGpus ? allocated.gpu_sec : allocated.cpu_sec) || 1;
+  const hasGpus = charged.gpu_sec > 0;
+  const whole = (hasGpus ? charged.gpu_sec : charged.cpu_sec) || 1;
   const bar = (/** @type {Usage} */ usage) => stackedBar([
     { share: (hasGpus ? usage.gpu_sec - usage.idle_gpu_sec : usage.cpu_sec) / whole, color: "busy" },
     { share: usage.idle_gpu_sec / whole, color: "idle" },
@@ -65,7 +64,7 @@ function treeCard(reply) {
       { label: "Account or user", cell: (row) => indented(row.depth, row.is_user ? row.user : h("strong", {}, accountLink(row.account))) },
       { label: "GPU-hours", cell: (row) => hours(row.gpu_sec), kind: "number" },
       { label: "Of them idle", cell: (row) => hours(row.idle_gpu_sec), kind: "number" },
-      ...(allocated.energy_joules ? [energy] : []),
+      ...(charged.energy_joules ? [energy] : []),
       { label: "CPU-hours", cell: (row) => hours(row.cpu_sec), kind: "number" },
       { label: "Runs started", cell: (row) => count(row.jobs), kind: "number" },
       { label: "", cell: bar, kind: "wide" },
@@ -95,7 +94,7 @@ async function download(query) {
   const inKwh = (/** @type {number | null} */ joules) => (joules ? Number((joules / JOULES_PER_KWH).toFixed(4)) : "");
   const ifMeasured = (/** @type {string | number} */ cell) => (allocated.energy_joules ? [cell] : []);
   downloadCsv(`usage-${isoDate(query.from * SECOND)}-to-${isoDate(query.to * SECOND - 1)}.csv`, [
-    ["Account", "Parent account", "User", "GPU-hours", "Idle GPU-hours", "CPU-hours", "Jobs", ...ifMeasured("GPU energy (kWh)")],
+    ["Account", "Parent account", "User", "GPU-hours", "Idle GPU-hours", "CPU-hours", "Runs started", ...ifMeasured("GPU energy (kWh)")],
     ...tree.map((row) => [row.account, row.is_user ? "" : row.parent, row.user, ...[row.gpu_sec, row.idle_gpu_sec, row.cpu_sec].map(inHours), row.jobs,
       ...ifMeasured(inKwh(row.energy_joules))]),
   ]);
