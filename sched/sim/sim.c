@@ -8,6 +8,7 @@
 #include "proto/base/credential.h"
 #include "proto/base/min_max.h"
 #include "proto/config/conf.h"
+#include "proto/config/sandbox.h"
 #include "proto/schema/message_new.h"
 #include "sched/sim/idle_period.h"
 #include "sched/state/queue.h"
@@ -814,7 +815,7 @@ int sch_sim_new_tapped(const Mu__Config *config, int64_t begin_usec, const struc
 	f->config = (Mu__Config *)config;
 	f->name = config->cluster_name;
 	f->has_cluster_id = 1;
-	f->cluster_id = (ProtobufCBinaryData){.len = 16, .data = (uint8_t *)"virtual cluster "};
+	f->cluster_id = (ProtobufCBinaryData){strlen(GENERATED_CLUSTER_ID), (uint8_t *)GENERATED_CLUSTER_ID};
 	SCH_SET(f, level, MU_LEVEL);
 	int rc = sch_sim_event(s, e, err);
 	for (size_t i = 0; i < config->n_node && !rc; i++) {

@@ -14,8 +14,6 @@
 #include "proto/config/sandbox.h"
 #include "proto/schema/why.pb-c.h"
 
-static const char simulated_id[] = "virtual cluster "; /* see sch_sim_new */
-
 static int read_cluster(struct web_request *r, const Mu__ClusterRow **ret)
 {
 	Mu__Query query = view_query(MU__WHAT__WHAT_CLUSTER);
@@ -74,9 +72,7 @@ int view_cluster(struct web_request *r)
 	struct mu_json j = view_reply(r);
 	json_text(&j, "name", cluster->name);
 	json_text(&j, "user", r->user);
-	json_bool(&j, "generated",
-		  cluster->cluster_id.len == strlen(simulated_id) &&
-		      memcmp(cluster->cluster_id.data, simulated_id, strlen(simulated_id)) == 0);
+	json_bool(&j, "generated", mu_cluster_is_generated(cluster->cluster_id));
 	json_text(&j, "time_zone", zone_name(&r->arena));
 	view_json_time(&j, "history_start_usec", start_usec);
 	return 0;

@@ -342,10 +342,16 @@ void ctl_removed_users_committed(const struct ctl *c)
 			watch.glance_msec = 0;
 }
 
+/* The users of a sandbox or of the demo need not exist on its host. */
+static bool has_made_up_users(const struct ctl *c)
+{
+	return mu_conf_is_sandbox(sch_config(c->st)) ||
+	       mu_cluster_is_generated(sch_cluster(c->st)->cluster_id);
+}
+
 void ctl_removed_users_housekeeping(struct ctl *c)
 {
-	/* The users of a sandbox need not exist on its host. */
-	bool is_off = !sch_founded(c->st) || c->suspect || mu_conf_is_sandbox(sch_config(c->st));
+	bool is_off = !sch_founded(c->st) || c->suspect || has_made_up_users(c);
 
 	if (is_off || watch.is_leader != c->leader_ready)
 		forget_all();
