@@ -1,7 +1,10 @@
 /* cli/client/gpu_use.c: see gpu_use.h. */
 #include "cli/client/gpu_use.h"
 
+#include <sys/param.h>
+
 #include "cli/client/ask.h"
+#include "proto/value/gpu_use_limit.h"
 
 static int ask_leader(struct cli *c, Mu__GpuUseAsk *ask, Mu__JobGpuUse ***ret, size_t *ret_count)
 {
@@ -26,11 +29,23 @@ static int ask_leader(struct cli *c, Mu__GpuUseAsk *ask, Mu__JobGpuUse ***ret, s
 
 int cli_gpu_use(struct cli *c, const uint32_t *job, size_t count, Mu__JobGpuUse ***ret, size_t *ret_count)
 {
-	Mu__GpuUseAsk ask = MU__GPU_USE_ASK__INIT;
+	*ret = (Mu__JobGpuUse **)mu_arena_alloc(&c->arena, (count + 1) * sizeof **ret);
+	*ret_count = 0;
+	for (size_t first = 0; first < count; first += MU_GPU_USE_ASKED_MAX) {
+		Mu__GpuUseAsk ask = MU__GPU_USE_ASK__INIT;
+		Mu__JobGpuUse **part = NULL;
+		size_t part_count = 0;
 
-	ask.job = (uint32_t *)job;
-	ask.n_job = count;
-	return ask_leader(c, &ask, ret, ret_count);
+		ask.job = (uint32_t *)job + first;
+		ask.n_job = MIN(count - first, MU_GPU_USE_ASKED_MAX);
+		int code = ask_leader(c, &ask, &part, &part_count);
+
+		if (code)
+			return code;
+		for (size_t i = 0; i < part_count && *ret_count < count; i++)
+			(*ret)[(*ret_count)++] = part[i];
+	}
+	return 0;
 }
 
 int cli_node_gpu_use(struct cli *c, char **node, size_t count, Mu__JobGpuUse ***ret, size_t *ret_count)

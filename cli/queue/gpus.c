@@ -70,7 +70,6 @@ static const char *why_none(struct cli *c, const Mu__GpuType *type)
 /* Puts the JobGpuUse of the holders' jobs into RET, by ID. After an error, the GPUs only appear as not measured. */
 static void fetch_use(struct cli *c, const Mu__GpusRow *row, struct mu_map *ret)
 {
-	enum { JOBS_PER_REQUEST = 1000 };
 	MU_CLEANUP(mu_buf_free) struct mu_buf ids = {0};
 
 	for (size_t i = 0; i < row->n_type; i++)
@@ -78,18 +77,12 @@ static void fetch_use(struct cli *c, const Mu__GpusRow *row, struct mu_map *ret)
 			if (row->type[i]->holder[k]->n_job)
 				mu_buf_add(&ids, row->type[i]->holder[k]->job,
 					   row->type[i]->holder[k]->n_job * sizeof(uint32_t));
-	size_t count = ids.len / sizeof(uint32_t);
+	Mu__JobGpuUse **use = NULL;
+	size_t count = 0;
 
-	for (size_t first = 0; first < count; first += JOBS_PER_REQUEST) {
-		Mu__JobGpuUse **use = NULL;
-		size_t use_count = 0;
-
-		if (cli_gpu_use(c, (const uint32_t *)(void *)ids.data + first,
-				MIN(count - first, JOBS_PER_REQUEST), &use, &use_count))
-			return;
-		for (size_t i = 0; i < use_count; i++)
-			mu_map_put_u64(ret, use[i]->job, use[i]);
-	}
+	(void)cli_gpu_use(c, (const uint32_t *)(void *)ids.data, ids.len / sizeof(uint32_t), &use, &count);
+	for (size_t i = 0; i < count; i++)
+		mu_map_put_u64(ret, use[i]->job, use[i]);
 }
 
 struct utilization {

@@ -32,8 +32,9 @@ def test_page_services(t):
 @test(sizes="ci full", seconds=240, prolog=False)
 def test_page_silent_node(t):
     c = t.cluster(controllers=1, nodes=2, web=True, settings={"KillWait": "1", "SlurmdTimeout": "120"})
-    jobs = [c.sbatch("-J", "on-" + node, "-w", node, "--wrap", "sleep 600", user=USER) for node in ("n1", "n2")]
-    wait_until("the starts", 60, lambda: c.run("squeue", "-ho%T").ok().out.split() == ["RUNNING"] * 2)
+    jobs = [c.sbatch("-J", "on-" + node, "-w", node, "--mem=10", "--wrap", "sleep 600", user=USER) for node in ("n1", "n2")]
+    jobs.append(c.sbatch("-J", "array-on-n1", "-w", "n1", "-a1-2", "--mem=10", "--wrap", "sleep 600", user=USER))
+    wait_until("the starts", 60, lambda: c.run("squeue", "-ho%T").ok().out.split() == ["RUNNING"] * 4)
     b = Browser(t.dir + "/browser")
     t.after.append(b.close)
     b.driver.get(local.web_url(c.c) + "/#/jobs")
@@ -43,6 +44,6 @@ def test_page_silent_node(t):
     for view in ("/queue", "/jobs"):
         b.go(view)
         rows = b.wait_for("main tr", "on-n2", "1 node not responding")
-        equal(["on-n1" in row for row in rows if "not responding" in row], [True], "the marked rows of " + view)
+        equal(["on-n1" in row for row in rows if "not responding" in row], [True] * 2, "the marked rows of " + view)
     c.start("n1")
     c.run("scancel", *jobs).ok()

@@ -2,26 +2,15 @@
 #include "cli/web/views/gpu_use.h"
 
 #include <string.h>
-#include <sys/param.h>
 
 #include "cli/client/gpu_use.h"
 #include "cli/web/views/chart.h"
 
-enum { ASKED_MAX = 1000 };
-
 struct view_gpu_use view_gpu_use_of_jobs(struct web_request *r, const uint32_t *job, size_t count)
 {
-	struct view_gpu_use use = {
-	    .item = (Mu__JobGpuUse **)mu_arena_alloc(&r->arena, (count + 1) * sizeof *use.item)};
+	struct view_gpu_use use = {0};
 
-	for (size_t first = 0; first < count; first += ASKED_MAX) {
-		struct view_gpu_use part = {0};
-
-		if (cli_gpu_use(&r->cli, job + first, MIN(count - first, ASKED_MAX), &part.item, &part.count))
-			break;
-		for (size_t i = 0; i < part.count && use.count < count; i++)
-			use.item[use.count++] = part.item[i];
-	}
+	(void)cli_gpu_use(&r->cli, job, count, &use.item, &use.count);
 	return use;
 }
 

@@ -32,7 +32,8 @@ static const char *const order_names[ORDERS] = {"state", "id", "priority", "subm
 /* The tasks of an array, or the replicas of a service. */
 struct group {
 	struct job_group counts;
-	uint64_t gpus; /* of its running jobs */
+	uint64_t gpus;	     /* of its running jobs */
+	struct mu_buf nodes; /* their host lists, joined */
 	size_t entry;
 	bool is_recounted; /* from the accounting records, because the listing has only a part of it */
 };
@@ -70,8 +71,9 @@ struct queue {
 	struct mu_map reasons;	/* reason -> uint64_t count of pending jobs */
 	size_t unfinished;	/* with ended: so many entries came from the queue */
 	uint64_t running, pending;
-	struct mu_map silent;	/* the names of nodes that do not respond */
-	struct mu_buf troubled; /* the packed rows of services in trouble, as struct mu_view */
+	struct mu_map silent;	 /* the names of nodes that do not respond */
+	struct mu_map borrowing; /* ID of a listed job -> bool, if quotas count it */
+	struct mu_buf troubled;	 /* the packed rows of services in trouble, as struct mu_view */
 	bool malformed;
 };
 
@@ -80,8 +82,10 @@ static void queue_done(struct queue *q)
 	uint64_t id = 0;
 
 	for (struct group *group = mu_map_next_u64(&q->group_of, 0, &id); group;
-	     group = mu_map_next_u64(&q->group_of, id + 1, &id))
+	     group = mu_map_next_u64(&q->group_of, id + 1, &id)) {
 		job_group_done(&group->counts);
+		mu_buf_free(&group->nodes);
+	}
 	view_search_done(&q->search);
 	mu_arena_free(&q->scratch);
 	mu_buf_free(&q->entries);
@@ -90,6 +94,7 @@ static void queue_done(struct queue *q)
 	mu_map_clear(&q->group_of);
 	mu_map_clear(&q->reasons);
 	mu_map_clear(&q->silent);
+	mu_map_clear(&q->borrowing);
 }
 
 static int read_order(struct queue *q)
@@ -224,6 +229,11 @@ static void note_troubled_service(struct queue *q, const Mu__JobRow *job, struct
 	mu_buf_add(&q->troubled, &row, sizeof row);
 }
 
+static bool holds_nodes(const Mu__JobRow *job)
+{
+	return job->state != JOB_PENDING && !mu_job_state_ended(job->state) && job->node_list;
+}
+
 static void take_job(void *arg, struct mu_view row)
 {
 	struct queue *q = arg;
@@ -248,8 +258,10 @@ static void take_job(void *arg, struct mu_view row)
 		mu_buf_add(&q->holders, &holder, sizeof holder);
 	if (group && !job->service)
 		job_group_add(&group->counts, job);
-	if (group && job->state != JOB_PENDING && !mu_job_state_ended(job->state))
+	if (group && holds_nodes(job)) {
 		group->gpus += view_job_gpus(job);
+		mu_buf_printf(&group->nodes, "%s%s", group->nodes.len ? "," : "", job->node_list);
+	}
 	if (holder.entry < q->unfinished)
 		return;
 	if (rank > entry->rank || (rank == entry->rank && tie_key < entry->tie_key)) {
@@ -271,7 +283,6 @@ static int make_query(struct web_request *r, Mu__Query *query)
 	query->node = view_list(r, "node", &query->n_node);
 	query->has_slim = query->slim = query->has_skip_hidden = 1;
 	query->skip_hidden = !query->n_partition && !query->n_user && !web_query(r, "job");
-	query->has_with_quotas = query->with_quotas = 1;
 	query->has_with_starts = query->with_starts = true;
 	cli_job_fields_add(query, view_job_label_fields, &r->arena);
 	cli_job_fields_add(query, view_job_summary_fields, &r->arena);
@@ -310,6 +321,34 @@ static struct view_gpu_use find_gpu_use(struct queue *q, const struct entry *ent
 			ids[asked++] = job->id;
 	}
 	return view_gpu_use_of_jobs(q->request, ids, asked);
+}
+
+static void take_borrowing(void *arg, struct mu_view row)
+{
+	struct queue *q = arg;
+	const Mu__JobRow *job = unpack_job(q, row);
+
+	if (job && job->has_borrowing)
+		mu_map_put_u64(&q->borrowing, job->id,
+			       mu_arena_dup(&q->request->arena, &(bool){job->borrowing}, sizeof(bool)));
+}
+
+/* A controller works out the quotas anew for each part of a long listing, so only the jobs of ENTRIES are asked about. */
+static int find_borrowing(struct queue *q, const struct entry *entries, size_t count)
+{
+	Mu__Query query = view_query(MU__WHAT__WHAT_JOBS);
+	uint32_t ids[LIMIT_MAX] = {0};
+
+	query.job = ids;
+	for (size_t i = 0; i < count && !q->ended; i++)
+		if (!entries[i].group && entries[i].rank == RANK_STARTED)
+			ids[query.n_job++] = entries[i].id;
+	query.has_slim = query.slim = query.has_with_quotas = query.with_quotas = true;
+	cli_job_fields_add(&query, "account", &q->request->arena);
+	struct mu_err err = {0};
+	int code = query.n_job ? cli_query(&q->request->cli, &query, take_borrowing, q, &err) : 0;
+
+	return code && code != MU_EJOBID ? mu_fail(&q->request->err, code, "%s", err.text) : 0;
 }
 
 /* Adds the idle GPUs of its jobs to the key of each entry. */
@@ -357,13 +396,16 @@ static int complete_arrays(struct queue *q, const struct entry *entries, size_t 
 	return job_group_read_tasks(&q->request->cli, ids, asked, recount_task, q, &q->request->err);
 }
 
-/* The nodes that JOB holds, in ARENA. */
-static size_t held_nodes(const Mu__JobRow *job, struct mu_arena *arena, char ***ret_names)
+/* The nodes that the jobs of ENTRY hold, in ARENA. JOB is its row. A group can have a node several times. */
+static size_t held_nodes(const struct entry *entry, const Mu__JobRow *job, struct mu_arena *arena,
+			 char ***ret_names)
 {
+	const char *list = holds_nodes(job) ? job->node_list : NULL;
 	size_t count = 0;
 
-	if (job->state == JOB_PENDING || mu_job_state_ended(job->state) || !job->node_list ||
-	    mu_hostlist_expand(job->node_list, JOB_NODES_MAX, arena, ret_names, &count, NULL))
+	if (entry->group)
+		list = (const char *)entry->group->nodes.data;
+	if (!list || mu_hostlist_expand(list, JOB_NODES_MAX, arena, ret_names, &count, NULL))
 		return 0;
 	return count;
 }
@@ -378,7 +420,8 @@ static void find_silent_nodes(struct queue *q, const struct entry *entries, size
 
 	for (size_t i = 0; i < count && !q->ended && total <= NAMED_NODES_MAX; i++) {
 		char **names = NULL;
-		size_t held = held_nodes(unpack_job(q, entries[i].row), &q->request->arena, &names);
+		size_t held =
+		    held_nodes(&entries[i], unpack_job(q, entries[i].row), &q->request->arena, &names);
 
 		if (held)
 			mu_buf_add(&asked, (const void *)names, held * sizeof *names);
@@ -396,30 +439,33 @@ static void find_silent_nodes(struct queue *q, const struct entry *entries, size
 			mu_map_put_str(&q->silent, nodes[i]->name, nodes[i]);
 }
 
-static void write_silent_nodes(struct mu_json *j, struct queue *q, const Mu__JobRow *job)
+static void write_silent_nodes(struct mu_json *j, struct queue *q, const struct entry *entry,
+			       const Mu__JobRow *job)
 {
+	MU_CLEANUP(mu_map_clear) struct mu_map silent = {0};
 	char **names = NULL;
-	size_t count = q->silent.count ? held_nodes(job, &q->scratch, &names) : 0;
-	size_t silent = 0;
+	size_t count = q->silent.count ? held_nodes(entry, job, &q->scratch, &names) : 0;
 
 	for (size_t i = 0; i < count; i++)
 		if (mu_map_get_str(&q->silent, names[i]))
-			silent++;
-	if (silent)
-		json_unsigned(j, "nodes_not_responding", silent);
+			mu_map_put_str(&silent, names[i], names[i]);
+	if (silent.count)
+		json_unsigned(j, "nodes_not_responding", silent.count);
 }
 
 static void write_job(struct mu_json *j, struct queue *q, const struct entry *entry,
 		      const struct view_gpu_use *use)
 {
 	const Mu__JobRow *job = unpack_job(q, entry->row);
+	const bool *borrowing = mu_map_get_u64(&q->borrowing, entry->id);
 
 	json_object(j, NULL);
 	view_job_summary(j, job, q->request->cli.now_usec);
+	if (borrowing)
+		json_bool(j, "borrowing", *borrowing);
 	if (job->state == JOB_RUNNING)
 		view_job_deadline(j, job, q->request->cli.now_usec);
-	if (!entry->group)
-		write_silent_nodes(j, q, job);
+	write_silent_nodes(j, q, entry, job);
 	if (q->order == BY_IDLE)
 		json_number(j, "gpus_idle", llabs(entry->key));
 	if (entry->group)
@@ -456,11 +502,14 @@ static int write_page(struct queue *q, size_t offset, size_t limit)
 		offset = count ? (count - 1) / limit * limit : 0;
 	struct view_gpu_use use = {0};
 
-	if (count && complete_arrays(q, entries + offset, MIN(count - offset, limit)))
-		return q->request->err.code;
 	if (count) {
-		use = find_gpu_use(q, entries + offset, MIN(count - offset, limit));
-		find_silent_nodes(q, entries + offset, MIN(count - offset, limit));
+		size_t listed = MIN(count - offset, limit);
+
+		if (complete_arrays(q, entries + offset, listed) ||
+		    find_borrowing(q, entries + offset, listed))
+			return q->request->err.code;
+		use = find_gpu_use(q, entries + offset, listed);
+		find_silent_nodes(q, entries + offset, listed);
 	}
 	struct mu_json j = view_reply(q->request);
 	json_unsigned(&j, "total", count);
@@ -529,18 +578,21 @@ int view_holders(struct web_request *r)
 	if (cli_query_all(&r->cli, &query, &mu__job_row__descriptor, (void ***)&jobs, &count, &r->err))
 		return r->err.code;
 	uint32_t *ids = mu_arena_alloc(&r->arena, (count + 1) * sizeof *ids);
+	bool needs_use = !web_query_flag(r, "without_use");
 	struct mu_json j = view_reply(r);
+	size_t asked = 0;
 
 	json_array(&j, "jobs");
 	for (size_t i = 0; i < count; i++) {
-		ids[i] = jobs[i]->id;
+		if (jobs[i]->state == JOB_RUNNING && needs_use)
+			ids[asked++] = jobs[i]->id;
 		json_object(&j, NULL);
 		view_job_label(&j, jobs[i]);
 		view_json_messages(&j, "allocations", (void **)jobs[i]->alloc, jobs[i]->n_alloc);
 		json_object_end(&j);
 	}
 	json_array_end(&j);
-	struct view_gpu_use use = view_gpu_use_of_jobs(r, ids, web_query_flag(r, "without_use") ? 0 : count);
+	struct view_gpu_use use = view_gpu_use_of_jobs(r, ids, asked);
 
 	view_json_messages(&j, "gpu_use", (void **)use.item, use.count);
 	return 0;
@@ -564,6 +616,6 @@ int view_ended_jobs(struct web_request *r)
 	uint32_t uid = r->caller.uid;
 	query.uid = queued.uid = &uid;
 	query.n_uid = queued.n_uid = !web_query_flag(r, "all_users");
-	queued.with_starts = queued.with_quotas = false;
+	queued.with_starts = false;
 	return list_jobs(r, web_query_flag(r, "group") ? &queued : NULL, &query);
 }

@@ -30,6 +30,10 @@ function failedTasks(job, group) {
     tasks.length < group.failed && [", … ", arrayLink(job, "all")]);
 }
 
+/** @param {Job} job */
+const silenceNote = ({ nodes_not_responding: silent = 0 }) => (
+  silent > 0 && [" ", h("span", { class: "badge bad" }, `${plural(silent, "node")} not responding`)]);
+
 /** @param {Job} job @param {JobGroup} group */
 export function arrayProgress(job, group) {
   const { size, running, pending, held, completed, failed, cancelled } = group;
@@ -37,7 +41,7 @@ export function arrayProgress(job, group) {
     .filter(([, number]) => number).map(([state, number]) => `${count(number)} ${state}`);
   return h("div", { class: "progress" },
     failedTasks(job, group),
-    h("span", {}, `${count(completed + failed + cancelled)} of ${plural(size, "task")} ended`),
+    h("span", {}, `${count(completed + failed + cancelled)} of ${plural(size, "task")} ended`, silenceNote(job)),
     stackedBar([
       { share: failed / size, color: "down" }, { share: completed / size, color: "good" },
       { share: cancelled / size, color: "series-other" }, { share: running / size, color: "busy" },
@@ -46,21 +50,19 @@ export function arrayProgress(job, group) {
 }
 
 /** @param {Job} service @param {number} ready @param {number} wanted */
-function readiness({ condition }, ready, wanted) {
+function readiness({ condition, nodes_not_responding: silent }, ready, wanted) {
   if (condition === "Down") return h("span", { class: "badge bad" }, "Down");
   if (condition === "Idle") return h("span", { class: "badge" }, "Idle");
-  return h("span", { class: `badge ${ready < wanted ? "warn" : "good"}` }, `${count(ready)} of ${count(wanted)} ready`);
+  return h("span", { class: `badge ${ready < wanted || silent ? "warn" : "good"}` }, `${count(ready)} of ${count(wanted)} ready`);
 }
-
-/** @param {Job} job */
-const silenceNote = ({ nodes_not_responding: silent = 0 }) => (
-  silent > 0 && [" ", h("span", { class: "badge bad" }, `${plural(silent, "node")} not responding`)]);
 
 /** @param {Job} job */
 export function stateCell(job) {
   const { group } = job;
   if (group && !job.service) return arrayProgress(job, group);
-  if (group && isService(job) && !job.end_usec) return [readiness(job, group.ready, group.replicas), h("span", { class: "muted" }, " service")];
+  if (group && isService(job) && !job.end_usec) {
+    return h("span", { class: "job-state" }, readiness(job, group.ready, group.replicas), h("span", { class: "muted" }, " service"), silenceNote(job));
+  }
   return h("span", { class: "job-state" }, badge(job.state), silenceNote(job), job.ready && h("span", { class: "muted" }, " ready"),
     job.borrowing && borrowingNote(), idleNote(job.idle_gpus), job.restarts > 0 && h("span", { class: "muted" }, ` ${plural(job.restarts, "restart")}`));
 }

@@ -66,11 +66,11 @@ export function attentionView() {
       };
       draw();
       update(controllers, controllerCard(reply));
-      const [queue, found] = await Promise.all([get("queue", { at, sort: "-idle", limit: IDLE_JOBS_MAX }), loadSuspects(moment, SLOW_REFRESH_MSEC)]);
+      const [queue, found] = await Promise.all([get("queue", { at, sort: "-idle", limit: IDLE_JOBS_MAX }), loadSuspects(moment, SLOW_REFRESH_MSEC),
+        loadInterruptions(moment).then((interruptions) => update(faults, faultCards(interruptions)))]);
       slow = { queue, suspects: found.suspects };
       draw();
       update(evidence, suspectsCard(found));
-      update(faults, faultCards(await loadInterruptions(moment)));
     },
   };
 }
