@@ -25,8 +25,9 @@ function subjectOf(job) {
 export function actionButtons(job, actions = allowedActions(job)) {
   if (current().params.get("at")) return null;
   const { kind, id } = subjectOf(job);
+  const isPending = job.waiting && kind !== "array" && kind !== "service";
   return h("div", { class: "actions" }, actions.map((action) => h("button", {
-    type: "button", "data-action": action, "data-job": id, "data-kind": kind,
+    type: "button", "data-action": action, "data-job": id, "data-kind": kind, "data-pending": String(isPending),
     "aria-label": `${action} ${action === "Rerun" ? "the failed tasks of " : ""}${kind} ${id}`,
   }, action === "Rerun" ? "Rerun failed tasks" : [action, kind === "array" && " array"])));
 }

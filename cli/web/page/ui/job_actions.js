@@ -5,7 +5,14 @@ import { get, request } from "../api.js";
 import { ask, showResult } from "./dialogs.js";
 import { h } from "./dom.js";
 
-/** @typedef {{id: string, kind: string, name: string, label: string}} Subject its name is such as "Array 12", and the label is the button's */
+/**
+ * @typedef {object} Subject
+ * @property {string} id
+ * @property {string} kind
+ * @property {string} name such as "Array 12"
+ * @property {string} label that of the button
+ * @property {boolean} isPending whether it was shown as a single pending job
+ */
 
 /** @param {string} id */
 const pathOf = (id) => `/slurm/v0.0.41/job/${encodeURIComponent(id)}`;
@@ -35,8 +42,20 @@ async function release({ id, name }) {
 }
 
 /** @param {Subject} subject */
-async function cancel({ id, name, label }) {
-  if (await ask(`${label}?`, "All its running tasks are stopped, and unsaved work is lost.", ["Keep", label]) !== label) return;
+function effectOfCancel({ kind, isPending }) {
+  if (kind === "array") return "Its pending tasks leave the queue. Any that run are stopped, and their unsaved work is lost.";
+  if (kind === "service") return "All its replicas are stopped, and no new ones start.";
+  return isPending ? "It is not running, so it only leaves the queue." : "It is stopped, and unsaved work is lost.";
+}
+
+/** @param {Subject} subject */
+async function cancel(subject) {
+  const { id, name, label } = subject;
+  if (await ask(`${label}?`, effectOfCancel(subject), ["Keep", label]) !== label) return;
+  if (subject.isPending && !(await loadJob(id)).waiting) {
+    showResult(`${name} is no longer pending, so it was not cancelled.`, true);
+    return;
+  }
   /** @type {Reply} */
   const { warnings } = await request("DELETE", pathOf(id));
   if (warnings.length) showResult(`${name}: ${warnings[0].description}`, true);
@@ -57,5 +76,5 @@ async function rerun({ id, label }) {
 const ACTIONS = { Hold: hold, Release: release, Cancel: cancel, Rerun: rerun };
 
 /** @param {DOMStringMap} data of the button @param {string} label */
-export const actOnJob = ({ action = "", job: id = "", kind = "" }, label) => (
-  ACTIONS[action]({ id, kind, name: `${kind[0].toUpperCase()}${kind.slice(1)} ${id}`, label }));
+export const actOnJob = ({ action = "", job: id = "", kind = "", pending }, label) => (
+  ACTIONS[action]({ id, kind, name: `${kind[0].toUpperCase()}${kind.slice(1)} ${id}`, label, isPending: pending === "true" }));
