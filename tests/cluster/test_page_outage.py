@@ -64,6 +64,13 @@ def check_unconfirmed(b, views):
         check_no_claim(b, view)
 
 
+def check_without_quorum(b, job):
+    """The remaining controller shows what it knows, but gives out no script."""
+    open_view(b, "job/%d" % job)
+    b.wait_for("main", "RUNNING", "The script is not available")
+    check("Not confirmed" in b.texts("#status")[0], "the job claims to be current")
+
+
 @contextlib.contextmanager
 def killed(c, *names):
     for name in names:
@@ -117,7 +124,11 @@ def test_page_outage(t):
         b.wait_for("main", *HEALTH_CLAIMS)
         with fault(c, *c.controllers()[:count]):
             check_unconfirmed(b, views)
+            if count == 2:
+                check_without_quorum(b, job)
         check_recovery(t, b, c, what)
+        if count == 2:
+            b.wait_for("#files", "sleep 600")
 
     with killed(c, *c.controllers()):
         b.driver.refresh()

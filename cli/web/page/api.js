@@ -56,6 +56,16 @@ export async function request(method, path, params = {}, body = undefined, token
 /** @param {string} path @param {Params} params */
 export const get = (path, params = {}) => request("GET", path, params);
 
+/** Whether the controllers had a leader at the last check. */
+export const leader = { exists: true };
+
+/**
+ * For what only a cluster with a leader gives out. Without one, the request would hold one of the browser's few connections for long.
+ * @param {string} path @param {Params} params
+ */
+export const getWithLeader = (path, params) => (
+  leader.exists ? get(path, params) : Promise.reject(new ApiError(503, "It can be read again once the controllers have a leader.")));
+
 /**
  * Gives null for what the user may not see.
  * @param {string} path @param {Params} params

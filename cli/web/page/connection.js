@@ -1,7 +1,7 @@
 // Asks every two seconds whether the cluster can confirm what it answers. A confirmation lapses by itself, so a server
 // that hangs needs no time-out to be noticed.
 
-import { get } from "./api.js";
+import { get, leader } from "./api.js";
 
 const CHECK_MSEC = 2000;
 const RECHECK_MSEC = 500;
@@ -56,6 +56,7 @@ export class Connection {
     const hasFailed = reply instanceof Error || !reply.confirmed;
     if (this.hasFailed && !hasFailed) this.recoveries++;
     this.hasFailed = hasFailed;
+    leader.exists = reply instanceof Error || reply.confirmed;
     if (reply instanceof Error) {
       this.lose(reply.message);
     } else if (!reply.confirmed) {

@@ -19,7 +19,7 @@ const RECENT = 10 * SECOND;
 function controllerProblem({ controllers, problems }) {
   const down = controllers.filter(({ role }) => role === "down").map(({ name }) => name);
   if (down.length) return `${down.join(", ")} down`;
-  return problems.some(({ fault }) => fault) ? "controller fault" : "";
+  return problems.some(({ fault }) => fault) ? "with a fault" : "";
 }
 
 /** @param {Freshness} freshness @returns {{state: string, content: Child}} */

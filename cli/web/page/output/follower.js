@@ -1,6 +1,6 @@
 // Reads what is new in a job's output file, piece by piece, through requeues and truncations.
 
-import { get } from "../api.js";
+import { getWithLeader } from "../api.js";
 import { byteSize } from "../format.js";
 
 /** So many bytes are read a second time, to see whether the file is still the same. */
@@ -27,7 +27,7 @@ export class Follower {
   /** @param {number} offset @param {number | null} run @returns {Promise<OutputPiece>} */
   async read(offset, run) {
     /** @type {OutputReply} */
-    const reply = await get(`output/${this.source.job}`, { run, offset, stderr: this.source.isStderr ? "true" : null });
+    const reply = await getWithLeader(`output/${this.source.job}`, { run, offset, stderr: this.source.isStderr ? "true" : null });
     return { ...reply, bytes: Uint8Array.from(atob(reply.base64), (character) => character.charCodeAt(0)) };
   }
 

@@ -1,7 +1,7 @@
 // One job: what it asks for, why it waits or waited, and what happened to it.
 
 import { linkTo } from "../address.js";
-import { get } from "../api.js";
+import { get, getWithLeader } from "../api.js";
 import { SECOND, dateTime, duration, exitStatus, memory, plural } from "../format.js";
 import { familyOf, isService } from "../names.js";
 import { OutputPanel } from "../output/panel.js";
@@ -105,7 +105,7 @@ function connectCard(job) {
 /** @param {RunReply} files @param {ScriptReply | Error | null} source */
 const filesCard = ({ stdout, stderr }, source) => (stdout || source) && h("div", { id: "files" }, card(source ? "Files and script" : "Files",
   facts([["Standard output", stdout], ["Standard error", stderr !== stdout && stderr]]),
-  source instanceof Error ? h("p", { class: "muted" }, `The script is not available: ${source.message}`) : source && [
+  source instanceof Error ? h("p", { class: "muted" }, `The script is not available. ${source.message}`) : source && [
     h("pre", { class: "script", tabindex: 0 }, source.script),
     source.truncated && h("p", { class: "muted" }, "Only the beginning is shown. sacct --batch-script prints all of it."),
   ]));
@@ -168,6 +168,34 @@ class Explanation {
   }
 }
 
+/**
+ * Loads a job's script beside the rest of the page, because a cluster without a leader does not give it out.
+ * A script never changes, so it is loaded once.
+ */
+class Script {
+  /** @param {() => void} redraw */
+  constructor(redraw) {
+    this.redraw = redraw;
+    this.key = "";
+    /** @type {ScriptReply | Error | null} */
+    this.source = null;
+    this.isDue = false;
+  }
+
+  /** @param {Job} job @param {string | null} at */
+  async refresh(job, at) {
+    const key = `${job.job_id} ${job.submit_usec}`;
+    if (key !== this.key) Object.assign(this, { key, source: null, isDue: true });
+    if (!this.isDue) return;
+    this.isDue = false;
+    const source = await getWithLeader(`script/${job.job_id}`, { at }).catch((error) => error);
+    if (key !== this.key) return;
+    this.source = source;
+    this.isDue = Boolean(source.isTransient);
+    this.redraw();
+  }
+}
+
 /** @param {Job} job @param {RunReply} details @param {number | null} run @param {boolean} isPast @returns {OutputTarget | null} */
 function outputTarget(job, { stdout, stderr, run: shown }, run, isPast) {
   if (job.user !== me.user || !stdout || !shown) return null;
@@ -181,9 +209,8 @@ export function jobView(id) {
   const below = h("div", { class: "view" });
   const output = new OutputPanel();
   const trace = new TraceCard(false);
-  /** @type {Map<string, ScriptReply | Error>} A script never changes, so it is loaded once. */
-  const scripts = new Map();
   let draw = () => {};
+  const script = new Script(() => draw());
   const explanation = new Explanation(id, () => draw());
   const suspects = new Suspects(() => draw());
   return {
@@ -207,10 +234,8 @@ export function jobView(id) {
       /** @type {Job[] | null} */
       const replicas = isService(job) && !job.end_usec ? (await get("queue", { at, job: job.job_id, sort: "id", limit: 1000 })).jobs : null;
       const ended = isService(job) ? await loadEndedReplicas(job, moment, params) : null;
-      const key = `${job.job_id} ${job.submit_usec}`;
-      if (details.has_script && mayReadScript(job) && !scripts.has(key)) {
-        scripts.set(key, await get(`script/${job.job_id}`, { at }).catch((error) => (error.isTransient ? Promise.reject(error) : error)));
-      }
+      const showsScript = details.has_script && mayReadScript(job);
+      if (showsScript) script.refresh(job, at);
       draw = () => {
         const why = explanation.reply;
         update(above,
@@ -229,7 +254,7 @@ export function jobView(id) {
           connectCard(job));
         update(below,
           details.run && [gpuCard(details.run, params), stepsCard(details.run, usec)],
-          filesCard(details, scripts.get(key) || null),
+          filesCard(details, showsScript ? script.source : null),
           why && !isService(job) && waitCard(why),
           !reply.imported && stateChangesCard(reply, job.job_id));
       };
