@@ -6,6 +6,7 @@
 
 #include "proto/base/credential.h"
 #include "proto/base/min_max.h"
+#include "proto/value/service.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/run_times.h"
 #include "sched/job/errand.h"
@@ -13,6 +14,7 @@
 #include "sched/policy/factor.h"
 #include "sched/state/array.h"
 #include "sched/state/queue.h"
+#include "sched/state/service.h"
 
 /* Applying events is not counted by the scheduler, so it is charged at these rates. */
 enum { STEPS_PER_EVENT = 60, STEPS_PER_CHANGE = 20, STEPS_PER_SLICE = 20000 };
@@ -110,6 +112,60 @@ static void watch_run(struct sch_simulation *s, const struct sch_node *n, const 
 		s->ended(s, j);
 }
 
+/* Appends the report that N owes about the replica of HOLD to REPORTS, or else notes when that will be ready. */
+static void watch_replica(struct sch_simulation *s, const struct sch_node *n, const struct sch_hold *hold,
+			  struct mu_buf *reports)
+{
+	const struct sch_job *j = hold->job;
+	const Mu__Replica *replica = sch__rare(j)->replica;
+	const struct sch_job *service = replica ? sch__service(s->st, replica->service) : NULL;
+	Mu__StepsReported report = MU__STEPS_REPORTED__INIT;
+
+	if (!service || j->state != JOB_RUNNING || hold->attempt != j->attempt || hold->leaving ||
+	    j->run->alloc[0].node != n)
+		return;
+	if (!replica->ready_usec) {
+		uint32_t start_sec = service->rare->service->start_sec; /* It is rounded up. */
+		int64_t ready_usec = sch__run_since(j) + (MU_MAX(start_sec, 1U) - 1) * SCH_USEC;
+
+		if (ready_usec > s->now_usec) {
+			s->next_end_usec = MU_MIN(s->next_end_usec, ready_usec);
+			return;
+		}
+		if (!start_sec &&
+		    j->time_limit_sec > 0) /* Successors come in the second half of the limit. */
+			s->rough_usec =
+			    MU_MIN(s->rough_usec, sch__run_since(j) + j->time_limit_sec / 2 * SCH_USEC);
+		SCH_SET(&report, ready_port, MU_REPLICA_PORT_MIN);
+	} else if (replica->withdrawn_usec && !replica->is_drained) {
+		SCH_SET(&report, is_drained, true);
+	} else {
+		return;
+	}
+	SCH_SET(&report, job, j->id);
+	SCH_SET(&report, attempt, j->attempt);
+	mu_buf_add(reports, &report, sizeof report);
+}
+
+/* False if no report has changed anything. */
+static bool report_replicas(struct sch_simulation *s, const struct mu_buf *reports)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < reports->len / sizeof(Mu__StepsReported); i++) {
+		Mu__StepsReported *report = (Mu__StepsReported *)(void *)reports->data + i;
+		const struct sch_job *j = sch__job(s->st, report->job);
+		const Mu__Replica *replica = j->rare->replica;
+		Mu__Event event = MU__EVENT__INIT;
+
+		event.kind_case = MU__EVENT__KIND_STEPS_REPORTED;
+		event.steps_reported = report;
+		(void)apply(s, &event, mu_arena_strdup(&s->event_arena, j->run->alloc[0].node->row->name));
+		any = any || (report->is_drained ? replica->is_drained : replica->ready_usec != 0);
+	}
+	return any;
+}
+
 /* Nobody knows how long N takes to power up or down. So it takes no time, and later starts are rough. */
 static void finish_power_change(struct sch_simulation *s, struct sch_node *n)
 {
@@ -144,7 +200,7 @@ static void finish_power_change(struct sch_simulation *s, struct sch_node *n)
 static bool end_runs(struct sch_simulation *s)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf reports = {0};
-	bool any = false;
+	MU_CLEANUP(mu_buf_free) struct mu_buf replica_reports = {0};
 
 	s->next_end_usec = INT64_MAX;
 	for (uint32_t r = 0; r < s->st->node_count; r++)
@@ -153,9 +209,13 @@ static bool end_runs(struct sch_simulation *s)
 		const struct sch_node *n = s->st->by_rank[r];
 
 		s->steps_left -= 1 + n->hold_count;
-		for (uint32_t i = 0; i < n->hold_count && !(n->row->flags & NODE_FLAG_NO_RESPOND); i++)
+		for (uint32_t i = 0; i < n->hold_count && !(n->row->flags & NODE_FLAG_NO_RESPOND); i++) {
 			watch_run(s, n, &n->hold[i], &reports);
+			watch_replica(s, n, &n->hold[i], &replica_reports);
+		}
 	}
+	bool any = report_replicas(s, &replica_reports);
+
 	for (size_t i = 0; i < reports.len / sizeof(Mu__AttemptEnded); i++) {
 		Mu__Event event = MU__EVENT__INIT;
 
@@ -298,6 +358,7 @@ void sch__simulate(struct sch_simulation *s)
 	config->slurmd_timeout_sec = 0;
 	SCH_SET(s->st->cluster, power_due_usec, 0);
 	s->least_steps = -s->steps_left / 2;
+	s->rough_usec = INT64_MAX;
 	s->begin_usec = s->now_usec = s->st->cluster->now_usec;
 	for (int64_t due_usec = 0; s->steps_left > 0 && !s->is_done(s);) {
 		bool is_for_priorities = due_usec == s->now_usec && due_usec == sch__priorities_due(s->st);
@@ -316,6 +377,7 @@ void sch__simulate(struct sch_simulation *s)
 		if (!has_future(s) || next_usec > until_usec || s->steps_left <= 0)
 			break;
 		s->now_usec = next_usec > s->now_usec ? next_usec : s->now_usec + SCH_USEC;
+		s->is_rough = s->is_rough || s->now_usec >= s->rough_usec;
 	}
 	if (s->steps_left <= 0)
 		s->is_rough = true;

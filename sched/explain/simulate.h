@@ -1,5 +1,5 @@
 /* sched/explain/simulate.h: lets time pass in a private state. Jobs complete successfully, nodes clean up at once and stay
- * as they are, and nothing is submitted. */
+ * as they are, and nothing is submitted. Replicas get ready in their service's start-up time, and have no connections. */
 #ifndef SCHED_EXPLAIN_SIMULATE_H
 #define SCHED_EXPLAIN_SIMULATE_H
 
@@ -18,7 +18,8 @@ struct sch_simulation {
 
 	int64_t begin_usec, now_usec;
 	bool is_rough; /* it has left out boots or recalculations of priorities, or the steps have run out */
-	int64_t next_end_usec;	/* of a running job; INT64_MAX: none has one */
+	int64_t next_end_usec;	/* of a running job, or of a start-up; INT64_MAX: none has one */
+	int64_t rough_usec;	/* from then on, a start-up time that it has guessed can matter */
 	int64_t least_steps;	/* it overdraws so far to fill the nodes that it has just freed */
 	int64_t priority_steps; /* spent at times when only priorities were due */
 	struct mu_map lengths;	/* of runs, as int64_t seconds by job and attempt */
