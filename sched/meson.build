@@ -22,6 +22,7 @@ sched_src = files(
     'job/next_run.c', 'policy/limit_reason.c',
     'explain/dependency.c', 'explain/simulate.c',
     'explain/forecast.c', 'explain/run_times.c', 'explain/holders.c', 'explain/obstacle_list.c',
+    'explain/cause_trial.c',
     'explain/refused_nodes.c', 'explain/rivals.c', 'explain/trial.c', 'explain/wait_cause.c', 'backfill/refusal.c', 'backfill/node_refusal.c',
     'explain/copy.c', 'explain/describe.c', 'explain/explain.c', 'explain/filter_context.c', 'explain/help.c',
     'backfill/preview.c', 'explain/change_trial.c', 'explain/choices.c', 'explain/gpu_offers.c', 'explain/gpus.c',

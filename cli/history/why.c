@@ -42,8 +42,8 @@ static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
 	if (s->by)
 		life_cause(s->by, &by);
 	fprintf(c->out, "  %s  %-19s  %11s  %s%s%s%s  %s\n", from, s->has_to_usec ? to : "now", length,
-	       mu_job_reason_word(s->reason), s->detail ? " (" : "", s->detail ? s->detail : "",
-	       s->detail ? ")" : "", by.data ? (char *)by.data : "");
+		mu_job_reason_word(s->reason), s->detail ? " (" : "", s->detail ? s->detail : "",
+		s->detail ? ")" : "", by.data ? (char *)by.data : "");
 }
 
 static void print_details(const struct cli *c, const Mu__WaitRow *wait, bool verbose)
@@ -113,7 +113,8 @@ static bool run_tells_end(const Mu__JobRow *j, const struct job_run *runs, size_
 	return count && runs[count - 1].number == j->restarts + 1 && runs[count - 1].cause != MU_RUN_ACTIVE;
 }
 
-static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool stop_is_told, bool end_is_told)
+static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool stop_is_told,
+		       bool end_is_told)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf stop = {0};
 	struct mu_buf id MU_CLEANUP(mu_buf_free) = {0}, by MU_CLEANUP(mu_buf_free) = {0};
@@ -125,21 +126,23 @@ static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool 
 	mu_date_print(j->submit_usec, &cli_zone, when);
 	fprintf(c->out, "Job %s of %s, submitted %s, ", (char *)id.data, j->user ? j->user : "?", when);
 	if (j->state == JOB_PENDING) {
-		fprintf(c->out, "is pending: %s%s%s%s.\n", mu_job_reason_word(j->reason), detail ? " (" : "", detail ? detail : "",
-		       detail ? ")" : "");
+		fprintf(c->out, "is pending: %s%s%s%s.\n", mu_job_reason_word(j->reason), detail ? " (" : "",
+			detail ? detail : "", detail ? ")" : "");
 		return;
 	}
 	mu_date_print(j->start_usec, &cli_zone, when);
 	fprintf(c->out, "is %s", mu_job_state_long(j->state));
 	if (j->start_usec)
 		fprintf(c->out, ", started %s%s%s", when, j->node_list ? " on " : "",
-		       j->node_list ? j->node_list : "");
+			j->node_list ? j->node_list : "");
 	fprintf(c->out, "%s.\n", j->start_usec && j->backfilled ? ", by backfill" : "");
 	why_print_phases(c, why);
 	why_print_progress(c, j);
 	print_borrowing(c, j);
 	if (j->het_count)
-		fprintf(c->out, "It is one of the %u components of heterogeneous job %u; muster why %u+%u shows another.\n",
+		fprintf(c->out,
+			"It is one of the %u components of heterogeneous job %u; muster why %u+%u shows "
+			"another.\n",
 			j->het_count, j->het_job, j->het_job, (j->het_offset + 1) % j->het_count);
 	if (j->state == JOB_RUNNING && j->system_comment && !j->fault)
 		fprintf(c->out, "Note: %s\n", j->system_comment);
@@ -157,7 +160,7 @@ static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool 
 	bool launch = j->reason == REASON_JobLaunchFailure || j->reason == REASON_Prolog;
 	if (j->end_detail || launch)
 		fprintf(c->out, "%s: %s\n", launch ? "It failed to launch" : "Cause of its end",
-		       j->end_detail ? j->end_detail : "see the agent's log on its node");
+			j->end_detail ? j->end_detail : "see the agent's log on its node");
 	else if (mu_job_state_ended(j->state) && (j->exit_code || j->exit_signal))
 		fprintf(c->out, "It ended with exit code %d and signal %d.\n", j->exit_code, j->exit_signal);
 }
@@ -169,10 +172,12 @@ static void print_runs(const struct cli *c, const struct job_run *runs, size_t c
 		return;
 	const Mu__JobRow *first = runs->record->job;
 
-	if (runs->number == 1 && runs->cause == MU_RUN_ACTIVE && !first->fault && !first->checkpoint_sec && !runs->gpu_lag)
+	if (runs->number == 1 && runs->cause == MU_RUN_ACTIVE && !first->fault && !first->checkpoint_sec &&
+	    !runs->gpu_lag)
 		return;
 	if (count > most)
-		fprintf(c->out, "--verbose has its %zu earlier run%s. ", count - most, count - most == 1 ? "" : "s");
+		fprintf(c->out, "--verbose has its %zu earlier run%s. ", count - most,
+			count - most == 1 ? "" : "s");
 	for (size_t i = count > most ? count - most : 0; i < count; i++)
 		run_print(&runs[i], c->out);
 }
@@ -204,7 +209,8 @@ static void print_expediting(const struct cli *c, const Mu__JobRow *j)
 static void print_crontab_note(const struct cli *c, const Mu__JobRow *j)
 {
 	if (j->spec && j->spec->cron)
-		fprintf(c->out, "It is a scrontab job: change it with scrontab -e, not with scontrol update.\n");
+		fprintf(c->out,
+			"It is a scrontab job: change it with scrontab -e, not with scontrol update.\n");
 }
 
 /* ---- before ---- */
@@ -217,11 +223,12 @@ static void print_factors(const struct cli *c, const char *name, const Mu__Prior
 	}
 	fprintf(c->out, "  %-10s priority %u", name, p->priority);
 	if (!p->basic)
-		fprintf(c->out, " = age %" PRIu64 " + assoc %" PRIu64 " + fairshare %" PRIu64 " + size %" PRIu64
-		       " + partition %" PRIu64 " + QOS %" PRIu64 " + TRES %" PRId64 " - nice %" PRId64
-		       " + site %" PRId64,
-		       p->age, p->assoc, p->fair, p->size, p->part, p->qos_part, (int64_t)p->tres, p->nice,
-		       (int64_t)p->site - (int64_t)p->responsive);
+		fprintf(c->out,
+			" = age %" PRIu64 " + assoc %" PRIu64 " + fairshare %" PRIu64 " + size %" PRIu64
+			" + partition %" PRIu64 " + QOS %" PRIu64 " + TRES %" PRId64 " - nice %" PRId64
+			" + site %" PRId64,
+			p->age, p->assoc, p->fair, p->size, p->part, p->qos_part, (int64_t)p->tres, p->nice,
+			(int64_t)p->site - (int64_t)p->responsive);
 	if (p->responsive_weight)
 		fprintf(c->out, " + responsive %" PRIu64, (uint64_t)p->responsive);
 	fprintf(c->out, "\n");
@@ -275,9 +282,10 @@ static void print_rule(struct cli *c, uint32_t id, const Mu__Before *b)
 		print_backfill(c, id, b);
 		break;
 	case MU__BEFORE_RULE__BEFORE_PRECEDENCE:
-		fprintf(c->out, "It was ahead of job %u regardless of priority, because of its partition's "
-		       "PriorityTier or because it may preempt.\n",
-		       id);
+		fprintf(c->out,
+			"It was ahead of job %u regardless of priority, because of its partition's "
+			"PriorityTier or because it may preempt.\n",
+			id);
 		break;
 	default:
 		print_order(c, id, b);
@@ -298,11 +306,13 @@ static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool v
 		fprintf(c->out, ", %s", (char *)by.data);
 	}
 	fprintf(c->out, ". ");
-	bool by_quota = b->order && b->order->first == other && b->order->factor == MU__ORDER_FACTOR__ORDER_QUOTA &&
+	bool by_quota = b->order && b->order->first == other &&
+			b->order->factor == MU__ORDER_FACTOR__ORDER_QUOTA &&
 			b->rule != MU__BEFORE_RULE__BEFORE_NOT_ELIGIBLE;
 
 	if (by_quota)
-		fprintf(c->out, "It was within a quota, and so ahead of job %u regardless of priority.\n", id);
+		fprintf(c->out, "It was within a quota, and so ahead of job %u regardless of priority.\n",
+			id);
 	else
 		print_rule(c, id, b);
 	/* Under priority/basic, the numbers only encode the order of submission. */
@@ -377,8 +387,8 @@ static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h
 		fprintf(c->out, "  scontrol release %u%s", id,
 			last_reason(why) == REASON_JobHeldAdmin ? " (by an operator or administrator)" : "");
 	else if (h->update)
-		fprintf(c->out, "  scontrol update JobId=%s %s (instead of %s)", id_to_update(c, why->job, h), h->update,
-			h->from && *h->from ? amount(c, h->what, h->from) : "none");
+		fprintf(c->out, "  scontrol update JobId=%s %s (instead of %s)", id_to_update(c, why->job, h),
+			h->update, h->from && *h->from ? amount(c, h->what, h->from) : "none");
 	else if (h->to && strcmp(h->to, "yes") == 0 && h->what[0] == '-')
 		fprintf(c->out, "  with %s", h->what);
 	else if (h->to && !*h->to && h->from && strcmp(h->from, "yes") == 0)
@@ -386,13 +396,14 @@ static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h
 	else if (h->to && !*h->to)
 		fprintf(c->out, "  without %s=%s", h->what, amount(c, h->what, h->from));
 	else
-		fprintf(c->out, "  %s=%s instead of %s", h->what, amount(c, h->what, h->to), amount(c, h->what, h->from));
+		fprintf(c->out, "  %s=%s instead of %s", h->what, amount(c, h->what, h->to),
+			amount(c, h->what, h->from));
 	mu_date_print(h->start_usec, &cli_zone, start);
 	fprintf(c->out, ": starts at %s%s%s%s", start, h->nodes ? " on " : "", h->nodes ? h->nodes : "",
 		h->decided ? "" : " (estimated)");
 	if (h->own_account_victims)
-		fprintf(c->out, ", and preempts %u running job%s of its present account", h->own_account_victims,
-			h->own_account_victims == 1 ? "" : "s");
+		fprintf(c->out, ", and preempts %u running job%s of its present account",
+			h->own_account_victims, h->own_account_victims == 1 ? "" : "s");
 	else if (h->preempts)
 		fprintf(c->out, ", by preempting running jobs");
 	mu_span_print(h->saved_usec / 1000000, 0, start);
@@ -422,16 +433,19 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 		return;
 	}
 	if (is_over_unstarted(why))
-		fprintf(c->out, "The job has finished; the following applies to the time when it was pending.\n");
+		fprintf(c->out,
+			"The job has finished; the following applies to the time when it was pending.\n");
 	bool is_held = reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin;
 	bool advises_release = why->wait && why->n_help && is_release(why->help[0]);
 
 	if (reason == REASON_JobHeldAdmin && !advises_release)
-		fprintf(c->out, "The job cannot start while it is held: an operator or administrator must run scontrol release %u first.\n",
+		fprintf(c->out,
+			"The job cannot start while it is held: an operator or administrator must run "
+			"scontrol release %u first.\n",
 			why->job->id);
 	else if (is_held && !advises_release)
 		fprintf(c->out, "The job cannot start while it is held: run scontrol release %u first.\n",
-		       why->job->id);
+			why->job->id);
 	if (why->help_any_sooner)
 		fprintf(c->out, "To start sooner");
 	else
@@ -451,7 +465,8 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 
 /* ---- the command ---- */
 
-static void print_present(struct cli *c, const Mu__WhyRow *why, const struct job_run *runs, size_t run_count, bool verbose)
+static void print_present(struct cli *c, const Mu__WhyRow *why, const struct job_run *runs, size_t run_count,
+			  bool verbose)
 {
 	if (why->wait) {
 		print_summary(c, why->job, why->wait);
@@ -473,7 +488,8 @@ static void print_present(struct cli *c, const Mu__WhyRow *why, const struct job
 	}
 }
 
-static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_run *runs, size_t run_count, bool verbose)
+static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_run *runs, size_t run_count,
+		       bool verbose)
 {
 	size_t len = 0, lines_left = BRIEF_LINES;
 	FILE *out = c->out;
@@ -524,7 +540,8 @@ static bool job_exists(struct cli *c, uint32_t id)
 }
 
 /* Asks for the start of the task that WORD names, unless it is the next of its row anyway. */
-static int fetch(struct cli *c, const char *word, uint32_t id, Mu__Query *ask, const Mu__WhyRow **ret, struct mu_err *err)
+static int fetch(struct cli *c, const char *word, uint32_t id, Mu__Query *ask, const Mu__WhyRow **ret,
+		 struct mu_err *err)
 {
 	const char *underscore = strchr(word, '_');
 	char *end = NULL;
@@ -536,7 +553,8 @@ static int fetch(struct cli *c, const char *word, uint32_t id, Mu__Query *ask, c
 		return mu_fail(err, rc, "%s: %u", mu_strerror(rc), ask->before);
 	if (rc == MU_EJOBID)
 		return mu_fail(err, rc, "%s: %s", mu_strerror(rc), word);
-	if (rc || !end || *end || !(*ret)->wait || !(*ret)->job->n_array_run || task == cli_job_first_task((*ret)->job))
+	if (rc || !end || *end || !(*ret)->wait || !(*ret)->job->n_array_run ||
+	    task == cli_job_first_task((*ret)->job))
 		return rc;
 	ask->has_task = true;
 	ask->task = task;
@@ -547,7 +565,9 @@ static int fetch(struct cli *c, const char *word, uint32_t id, Mu__Query *ask, c
 static int choose_task(struct cli *c, uint32_t id, Mu__Query ask, const Mu__WhyRow **why, struct mu_err *err)
 {
 	uint32_t task_id = id;
-	int rc = (*why)->job->array_job == id && !(*why)->wait ? why_print_array(c, (*why)->job, &task_id, err) : 0;
+	int rc = (*why)->job->array_job == id && !(*why)->wait
+		     ? why_print_array(c, (*why)->job, &task_id, err)
+		     : 0;
 
 	return rc || task_id == id ? rc : why_fetch(c, task_id, &ask, why, err);
 }
@@ -563,8 +583,8 @@ static void name_root_holder(struct cli *c, const Mu__WaitRow *wait)
 		ask.has_no_periods = ask.no_periods = true;
 		if (!root || root->state != JOB_PENDING || root->priority)
 			continue;
-		if (!why_fetch(c, root->job, &ask, &why, &(struct mu_err){0}) && why->wait && why->wait->held_by &&
-		    mu_why_is_request(why->wait->held_by))
+		if (!why_fetch(c, root->job, &ask, &why, &(struct mu_err){0}) && why->wait &&
+		    why->wait->held_by && mu_why_is_request(why->wait->held_by))
 			root->held_by = why->wait->held_by->user;
 		return;
 	}
@@ -572,14 +592,13 @@ static void name_root_holder(struct cli *c, const Mu__WaitRow *wait)
 
 int muster_why(struct cli *c, size_t count, char **words)
 {
-	const char *before = NULL, *help = NULL, *at = NULL, *json = NULL, *as_of = NULL, *verbose = NULL, *quick = NULL;
-	const struct muster_word list[] = {{"before", MUSTER_VALUE, &before},
-					   {"what-would-help", MUSTER_MAYBE, &help},
-					   {"at", MUSTER_VALUE, &at},
-					   {"as-of", MUSTER_FLAG, &as_of},
-					   {"verbose", MUSTER_FLAG, &verbose},
-					   {"quick", MUSTER_FLAG, &quick},
-					   {"json", MUSTER_MAYBE, &json}};
+	const char *before = NULL, *help = NULL, *at = NULL, *json = NULL, *as_of = NULL, *verbose = NULL,
+		   *quick = NULL;
+	const struct muster_word list[] = {
+	    {"before", MUSTER_VALUE, &before},	{"what-would-help", MUSTER_MAYBE, &help},
+	    {"at", MUSTER_VALUE, &at},		{"as-of", MUSTER_FLAG, &as_of},
+	    {"verbose", MUSTER_FLAG, &verbose}, {"quick", MUSTER_FLAG, &quick},
+	    {"json", MUSTER_MAYBE, &json}};
 	Mu__Query ask = MU__QUERY__INIT;
 	struct mu_err err = {0};
 	uint32_t id, other = 0;
@@ -597,9 +616,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 	if (left == 2 && help && !*help)
 		help = words[--left];
 	if (left != 1) {
-		cli_error(
-		    c,
-		    "usage: muster why JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--json [--quick]]");
+		cli_error(c, "usage: muster why JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] "
+			     "[--at TIME] [--json [--quick]]");
 		return 1;
 	}
 	if ((at && cli_set_at(c, at, &err)) || cli_job_lookup(c, words[0], (const char **)&words[0], &err) ||
@@ -627,7 +645,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 	size_t run_count = 0;
 	bool may_be_array = !strchr(words[0], '_') && !json;
 
-	if (fetch(c, words[0], id, &ask, &why, &err) || (may_be_array && choose_task(c, id, ask, &why, &err)) ||
+	if (fetch(c, words[0], id, &ask, &why, &err) ||
+	    (may_be_array && choose_task(c, id, ask, &why, &err)) ||
 	    (why->job->attempt && runs_fetch(c, why->job->id, &runs, &run_count, &err)))
 		return cli_failed(c, &err);
 	const char *service_text = why_service_text(c, why->job);
@@ -638,6 +657,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 		return 0;
 	}
 	name_root_holder(c, why->wait);
+	why_name_failed_tasks(c, why->job, why->wait);
 	int64_t end_usec = why_extend_wait((Mu__WhyRow *)why, c->now_usec);
 
 	for (size_t i = 0; i < why->n_run_end; i++)

@@ -6,7 +6,9 @@
 #include "cli/client/query.h"
 #include "cli/format/array.h"
 #include "cli/history/job_group.h"
+#include "proto/schema/message_new.h"
 #include "proto/value/array.h"
+#include "proto/value/depend.h"
 #include "proto/value/states.h"
 
 enum { LIST_CHARS_MAX = 60 };
@@ -65,9 +67,62 @@ int why_print_array(struct cli *c, const Mu__JobRow *job, uint32_t *ret_id, stru
 		    (!job_has_failed(job) || task->array_task < job->array_task))
 			job = task;
 	}
+	if (job_has_failed(job))
+		fprintf(c->out, " Once all have ended, muster rerun %u runs the failed ones again.",
+			job->array_job);
 	*ret_id = job->id;
 	cli_job_name(job, &name);
 	fprintf(c->out, " The rest is about %s alone; muster why %u_INDEX explains another task.\n",
 		(const char *)name.data, job->array_job);
 	return 0;
+}
+
+struct task_search {
+	struct mu_arena *arena;
+	struct mu_depend item;
+	Mu__WaitJob *found;
+};
+
+/* A cancelled task counts before a failed one, because muster rerun does not repeat it. */
+static void take_unsuccessful(void *arg, const Mu__JobRow *task)
+{
+	struct task_search *s = arg;
+	uint32_t index = cli_job_first_task(task);
+
+	if (task->array_job != s->item.job || (s->item.has_task && index != s->item.task))
+		return;
+	if (task->state != JOB_CANCELLED && (s->found || !job_has_failed(task)))
+		return;
+	if (!s->found)
+		s->found = mu_message_new(&mu__wait_job__descriptor, s->arena);
+	s->found->has_job = s->found->has_state = true;
+	s->found->job = task->id;
+	s->found->state = task->state;
+	s->found->id = mu_arena_printf(s->arena, "%u_%u", task->array_job, index);
+	s->found->user = mu_arena_strdup(s->arena, task->user);
+}
+
+void why_name_failed_tasks(struct cli *c, const Mu__JobRow *job, const Mu__WaitRow *wait)
+{
+	for (size_t i = 0; wait && i < wait->n_obstacle; i++) {
+		Mu__Obstacle *o = wait->obstacle[i];
+		struct mu_depends list;
+
+		if (!o->item || !o->item->never || !o->item->item ||
+		    mu_depends_parse(o->item->item, &c->arena, &list, NULL) || list.count != 1)
+			continue;
+		struct task_search s = {.arena = &c->arena, .item = list.item[0]};
+
+		if (s.item.kind == MU_DEPEND_AFTERCORR && job->array_job && !s.item.has_task) {
+			s.item.has_task = true;
+			s.item.task = cli_job_first_task(job);
+		}
+		if ((s.item.kind != MU_DEPEND_AFTEROK && s.item.kind != MU_DEPEND_AFTERCORR) ||
+		    job_group_read_tasks(c, &s.item.job, 1, take_unsuccessful, &s, &(struct mu_err){0}) ||
+		    !s.found)
+			continue;
+		o->job = mu_arena_dup(&c->arena, (const void *)&s.found, sizeof(void *));
+		o->n_job = o->job_count = 1;
+		o->has_job_count = true;
+	}
 }

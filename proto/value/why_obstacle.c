@@ -83,8 +83,27 @@ static void print_jobs_ahead(const Mu__Obstacle *o, struct mu_buf *out)
 	why_print_order(o, out);
 }
 
+/* See sched/explain/cause_trial.h. */
+static bool names_hidden_jobs(const Mu__Obstacle *o)
+{
+	return o->kind == KIND(OTHER) && !o->reason && o->job_count;
+}
+
+static void print_hidden_jobs(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	mu_buf_str(out, "Without its other obstacles it would start no sooner, because ");
+	why_print_ids(o, out);
+	mu_buf_str(out, " would then be in its way.");
+}
+
 static void print_kept(const Mu__Obstacle *o, struct mu_buf *out)
 {
+	if (o->resource) {
+		mu_buf_str(out, "the resources of ");
+		why_print_ids(o, out);
+		mu_buf_str(out, ", which a service keeps by replacing each replica that ends");
+		return;
+	}
 	mu_buf_printf(out, "%s, kept for %s", o->node_list ? o->node_list : "nodes",
 		      o->for_quota || o->for_plan ? "" : "the restart of ");
 	why_print_ids(o, out);
@@ -483,6 +502,10 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 		print_jobs_ahead(o, out);
 		break;
 	default:
+		if (names_hidden_jobs(o)) {
+			print_hidden_jobs(o, out);
+			break;
+		}
 		mu_buf_str(out,
 			   mu_why_meaning(o->reason) ? mu_why_meaning(o->reason) : "The job is pending.");
 		why_print_queued(o, out);
@@ -492,7 +515,17 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 #define OR_NO_DEPENDENCY ", or removal of the dependency (scontrol update JobId={job} Dependency=)."
 #define OR_NO_RESERVATION ", another reservation, or none (scontrol update JobId={job} ReservationName=)."
 
-/* The text has the variables of why.def. NULL if nothing is known. */
+/* A dependency that has failed lists a job only if that is a task of an array. */
+static bool awaits_failed_task(const Mu__Obstacle *o)
+{
+	if (!o->item || !o->item->never || !o->n_job)
+		return false;
+	uint32_t state = o->job[0]->state;
+
+	return mu_job_state_ended(state) && state != JOB_COMPLETED && state != JOB_CANCELLED;
+}
+
+/* The text has the variables of why.def, and {array}. NULL if nothing is known. */
 static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 {
 	bool ends_in_time = o->from_usec > w->now_usec;
@@ -508,6 +541,10 @@ static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 			return "A partition with that PriorityTier, or a request small enough to backfill.";
 		return mu_why_help(o->reason);
 	case KIND(DEPENDENCY):
+		if (o->never && awaits_failed_task(o))
+			return "muster rerun {array}, once all its tasks have ended, which runs the failed "
+			       "ones "
+			       "again and makes this job wait for them" OR_NO_DEPENDENCY;
 		if (o->never)
 			return mu_why_help(REASON_DependencyNeverSatisfied);
 		if (o->root_never)
@@ -517,6 +554,9 @@ static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 		if (o->root && o->root->state == JOB_PENDING && is_hold(o->root->reason))
 			return "scontrol release {root} by its owner" OR_NO_DEPENDENCY;
 		return mu_why_help(o->reason);
+	case KIND(KEPT_NODES):
+		return o->resource ? "A request that fits beside the service, or fewer replicas."
+				   : mu_why_help(o->reason);
 	case KIND(SWITCHES):
 		return "The end of that wait, or more switches: change the job's Switches with scontrol.";
 	case KIND(RESOURCES):
@@ -548,7 +588,7 @@ static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(LICENSES):
 		return o->never ? "A request for fewer licenses." : mu_why_help(o->reason);
 	default:
-		return mu_why_help(o->reason);
+		return names_hidden_jobs(o) ? NULL : mu_why_help(o->reason);
 	}
 }
 
@@ -581,6 +621,8 @@ bool mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *o
 			print_obstructed_job(w, o, out);
 		else if (o->root && skip_prefix(&text, "{root}"))
 			mu_buf_printf(out, "%u", o->root->job);
+		else if (o->item && skip_prefix(&text, "{array}"))
+			mu_buf_printf(out, "%u", o->item->job);
 		else if (partition && skip_prefix(&text, "{partition}"))
 			mu_buf_str(out, partition);
 		else

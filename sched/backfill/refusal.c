@@ -30,6 +30,14 @@ static struct sch_pick least_pick(const struct sch_shape *shape)
 	return want;
 }
 
+/* Whether the job can use no more nodes than the NAMED ones. Each node gets a task, and with --gpus also a GPU. */
+static bool has_no_more_tasks(const struct sch_shape *shape, uint32_t named)
+{
+	if (shape->job_gpus && (uint64_t)shape->job_gpus <= named)
+		return true;
+	return shape->ntasks <= named && !(shape->grows && shape->job_gpus);
+}
+
 static void test_nodes(struct sch_cycle *c, const struct sch_placement *p,
 		       const struct sch_observed_search *search)
 {
@@ -38,11 +46,10 @@ static void test_nodes(struct sch_cycle *c, const struct sch_placement *p,
 	struct sch_pick want = least_pick(p->job->shape);
 	uint32_t named = mu_bits_count(&p->request->required);
 	const struct sch_shape *shape = p->job->shape;
-	bool has_no_more_tasks = shape->ntasks <= named && !(shape->grows && shape->job_gpus);
-	bool has_named_all = named &&
-			     (has_no_more_tasks || (shape->nodes_max && shape->nodes_max <= named)) &&
-			     !sch__feasible(c->st, search->need, search->need->part, &p->request->required,
-					    &p->request->required);
+	bool has_named_all =
+	    named && (has_no_more_tasks(shape, named) || (shape->nodes_max && shape->nodes_max <= named)) &&
+	    !sch__feasible(c->st, search->need, search->need->part, &p->request->required,
+			   &p->request->required);
 
 	refusal->end_usec = search->end_usec;
 	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {

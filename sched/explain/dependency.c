@@ -54,17 +54,21 @@ static const struct sch_job *decisive_task(const struct sch_state *st, const str
 					   const struct mu_depend *item)
 {
 	bool needs_success = item->kind == MU_DEPEND_AFTEROK || item->kind == MU_DEPEND_AFTERCORR;
-	const struct sch_job *last = NULL;
+	const struct sch_job *last = NULL, *failed = NULL;
 	struct sch_array_at at = {0};
 
 	for (const struct sch_job *task; (task = sch__array_each(st, array, &at));) {
 		bool has_ended = mu_job_state_ended(task->state);
 
-		if (has_ended && task->state != JOB_COMPLETED && needs_success)
+		if (task->state == JOB_CANCELLED && needs_success) /* Unlike a failed one, it is not rerun. */
 			return task;
+		if (has_ended && task->state != JOB_COMPLETED && needs_success && !failed)
+			failed = task;
 		if (!has_ended && (!last || lateness(st, task) >= lateness(st, last)))
 			last = task;
 	}
+	if (failed)
+		return failed;
 	return last ? last : sch__job(st, item->job);
 }
 

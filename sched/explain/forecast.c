@@ -13,6 +13,7 @@
 #include "sched/explain/run_times.h"
 #include "sched/explain/simulate.h"
 #include "sched/policy/limit.h"
+#include "sched/select/filter.h"
 #include "sched/state/array.h"
 #include "sched/state/depend_int.h"
 #include "sched/state/het_lookup.h"
@@ -290,7 +291,7 @@ static void measure_lanes(struct recorder *r, struct mu_map *lanes)
 		const struct sch_node *first =
 		    run_sec < 0 || !job->run->alloc_count ? NULL : job->run->alloc[0].node;
 
-		if (!first)
+		if (!first || sch__rare(job)->replica) /* Its successor takes its CPUs. */
 			continue;
 		add_to_lane(lane_of(r, lanes, OF_ASSOCIATION, job->assoc), job->cpus_total, end_usec);
 		if (job->array)
@@ -319,10 +320,34 @@ static struct lane *lane_of_pending(struct recorder *r, struct mu_map *lanes, co
 	return NULL;
 }
 
+/* A plan can count on the end of a replica, but is put off whenever the service replaces that. */
+static bool counts_on_replica(struct recorder *r, Mu__TaskPlan plan)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	const struct sch_state *st = r->s.st;
+
+	if (!st->services.count || !plan.nodes)
+		return false;
+	mu_arena_reset(&r->s.event_arena);
+	(void)sch__name_bits(st, plan.nodes, &r->s.event_arena, &nodes, &(struct mu_err){0});
+	for (uint32_t n = mu_bits_next(&nodes, 0); n != UINT32_MAX; n = mu_bits_next(&nodes, n + 1))
+		for (uint32_t i = 0; i < st->by_rank[n]->hold_count; i++) {
+			const struct sch_job *holder = st->by_rank[n]->hold[i].job;
+			int64_t end_usec =
+			    sch__rare(holder)->replica ? sch__release_time(holder, r->s.now_usec) : 0;
+
+			if (end_usec && end_usec <= plan.start_usec)
+				return true;
+		}
+	return false;
+}
+
 /* For the task of JOB that is at POSITION among those which still wait. 0: unknown. */
-static int64_t rough_start(const struct recorder *r, const struct lane *lane, const struct sch_job *job,
+static int64_t rough_start(struct recorder *r, const struct lane *lane, const struct sch_job *job,
 			   uint32_t position, int64_t cpu_sec)
 {
+	if (position < sch__plan_count(job) && counts_on_replica(r, sch__task_plan(job, position)))
+		return 0;
 	/* Plans count on time limits, and so are of no use for a likely start. */
 	if (position < sch__plan_count(job) && !r->s.options->run_times)
 		return MU_MAX(sch__task_plan(job, position).start_usec, r->s.now_usec);

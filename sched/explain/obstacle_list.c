@@ -121,3 +121,16 @@ void sch__obstacle_set_queued(const struct sch_obstacles *o, Mu__Obstacle *obsta
 	SCH_SET(obstacle, queued_count, tasks);
 	SCH_SET(obstacle, may_have_more, tasks && o->question->jobs_left_out);
 }
+
+void sch__later_jobs(const struct sch_obstacles *o, struct mu_map *ret)
+{
+	uint64_t id = 0;
+
+	for (struct sch_job *other; (other = sch__job_from(o->st, id + 1, &id));) {
+		uint32_t order = sch__forecast_run(o->question->forecast, other, NULL)->order;
+
+		if (other->state == JOB_PENDING && !other->het_count && other->id != o->job->id &&
+		    (!order || order > o->run->order))
+			mu_map_put_u64(ret, other->id, other);
+	}
+}

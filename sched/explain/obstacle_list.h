@@ -43,4 +43,7 @@ uint32_t sch__sort_rivals(const struct sch_obstacles *o, sch_rival_test is_rival
 void sch__obstacle_set_queued(const struct sch_obstacles *o, Mu__Obstacle *obstacle, sch_rival_test is_rival,
 			      const void *arg);
 
+/* Puts into RET, by ID, the pending jobs that start after the job in the simulation, or never. */
+void sch__later_jobs(const struct sch_obstacles *o, struct mu_map *ret);
+
 #endif

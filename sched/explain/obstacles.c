@@ -5,6 +5,7 @@
 #include "sched/backfill/limit_line.h"
 #include "sched/backfill/preview.h"
 #include "sched/backfill/setup.h"
+#include "sched/explain/cause_trial.h"
 #include "sched/explain/refused_nodes.h"
 #include "sched/job/depend.h"
 #include "sched/explain/dependency.h"
@@ -549,13 +550,16 @@ void sch__obstacles(const struct sch_state *st, const struct sch_job *j,
 		o.run = sch__forecast_run(question->forecast, o.job, question->task);
 		never = add_component(&o) || never;
 	}
+	o.job = j;
+	o.run = sch__forecast_run(question->forecast, j, question->task);
+	o.part = NULL;
+	SCH_SET(ret, never, never);
+	if (ret->n_obstacle)
+		sch__try_causes(&o);
+	else
+		sch__obstacle_add(&o, OBSTACLE(OTHER), j->reason, never);
 	sch__cycle_close(&cycle);
 	mu_bits_free(&o.taken);
-	o.job = j;
-	o.part = NULL;
-	if (!ret->n_obstacle)
-		sch__obstacle_add(&o, OBSTACLE(OTHER), j->reason, never);
-	SCH_SET(ret, never, never);
 	/* Permanent obstacles come first: there is no use in working on the others. */
 	Mu__Obstacle **found = mu_arena_dup(&scratch, ret->obstacle, ret->n_obstacle * sizeof(void *));
 	size_t at = 0;

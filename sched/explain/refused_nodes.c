@@ -8,9 +8,11 @@
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
 #include "sched/select/license_line.h"
+#include "sched/select/veil.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"
+#include "sched/state/service.h"
 #include "sched/state/topology.h"
 
 #define IDLE(name) MU__IDLE_CAUSE__IDLE_##name
@@ -260,10 +262,17 @@ static void add_license(struct survey *s, const struct sch_lic_ask *ask)
 			sch__job_list_append(&planned, l->job, s->o->arena);
 	if (planned.count)
 		sch__obstacle_set_jobs(row, planned);
-	for (const struct sch_resv *r = sch__resv_next(s->st, NULL); r; r = sch__resv_next(s->st, r))
-		if (sch__lic_asked(r->row->licenses, ask) &&
-		    sch__resv_bars(r, s->resv, s->now_usec, s->now_usec, s->refusal->end_usec))
-			add_reservation(s, r, NULL, REASON_Licenses, false);
+	bool is_unexplained = !row->n_job && !row->used && !row->never;
+
+	for (const struct sch_resv *r = sch__resv_next(s->st, NULL); r; r = sch__resv_next(s->st, r)) {
+		if (!sch__lic_asked(r->row->licenses, ask) ||
+		    !sch__resv_bars(r, s->resv, s->now_usec, s->now_usec, s->refusal->end_usec))
+			continue;
+		if (is_unexplained) /* The reservation takes the place of ROW. */
+			s->o->wait->n_obstacle--;
+		is_unexplained = false;
+		add_reservation(s, r, NULL, REASON_Licenses, false);
+	}
 }
 
 /* ---- pending jobs ---- */
@@ -312,6 +321,27 @@ static void describe_usable_nodes(const struct survey *s, Mu__Obstacle *row)
 			SCH_SET(row, nodes_free, row->nodes_free + 1);
 }
 
+/* For a job that the simulation has not started: the end of a replica among HOLDERS frees nothing, because the next one follows. */
+static void add_service(struct survey *s, Mu__Obstacle *holders)
+{
+	struct mu_map replicas = {0};
+
+	for (size_t i = 0; i < holders->n_job; i++) {
+		struct sch_job *job = sch__job(s->st, holders->job[i]->job);
+		const Mu__Replica *replica = sch__rare(job)->replica;
+
+		if (replica && sch__service(s->st, replica->service))
+			mu_map_put_u64(&replicas, job->id, job);
+	}
+	if (!replicas.count)
+		return;
+	Mu__Obstacle *row = sch__obstacle_add(s->o, OBSTACLE(KEPT_NODES), REASON_Resources, false);
+
+	sch__obstacle_set_jobs(row, sch__describe_holders(s->st, &replicas, NULL, s->o->arena));
+	row->resource = (char *)"service";
+	SCH_SET(holders, until_usec, 0);
+}
+
 static void add_other_jobs(struct survey *s)
 {
 	struct sch_obstacles *o = s->o;
@@ -336,6 +366,8 @@ static void add_other_jobs(struct survey *s)
 		add_small_reservation(s);
 	else if (s->refusal->outcome != SCH_DEFERS)
 		sch__add_rivals(o, &s->nodes, holders);
+	if (holders && o->run->was_pending && !o->run->order && !o->run->plan.start_usec)
+		add_service(s, holders);
 	if (count && s->request->need.switches &&
 	    !sch__fits_beside_running(s->refusal, &s->request->need, &s->nodes)) {
 		Mu__Obstacle *row = sch__obstacle_add(o, OBSTACLE(SWITCHES), REASON_Resources, false);
@@ -438,20 +470,10 @@ static void add_idle_group(const struct survey *s, Mu__IdleCause cause, const st
 	s->o->wait->idle[s->o->wait->n_idle++] = mu_arena_dup(arena, &row, sizeof row);
 }
 
-/* Each node of a job with --gpus gets a GPU, so the job has at most as many nodes as GPUs. */
-static bool has_gpus_for_named_only(const struct survey *s)
-{
-	const struct sch_shape *shape = s->o->job->shape;
-	const struct mu_bits *named = &s->request->required;
-
-	return shape->job_gpus && (uint64_t)shape->job_gpus <= mu_bits_count(named) && suffice(s, named);
-}
-
 static void add_idle_nodes(const struct survey *s, const struct mu_bits *allowed)
 {
 	const struct mu_bits *all = &s->o->part->nodes;
 	struct mu_bits groups[IDLE_CAUSES] = {0};
-	bool only_named = has_gpus_for_named_only(s);
 
 	if (!s->o->wait->idle)
 		s->o->wait->idle = mu_arena_alloc(s->o->arena, (size_t)s->o->job->shape->part_count *
@@ -459,8 +481,6 @@ static void add_idle_nodes(const struct survey *s, const struct mu_bits *allowed
 	for (uint32_t r = mu_bits_next(all, 0); r != UINT32_MAX; r = mu_bits_next(all, r + 1)) {
 		Mu__IdleCause cause = idle_cause_of(s->refusal->node[r].cause);
 
-		if (only_named && !mu_bits_test(&s->request->required, r))
-			cause = IDLE(NOT_REQUESTED);
 		if (cause == IDLE(SUITABLE) && allowed && !mu_bits_test(allowed, r))
 			cause = IDLE(OVER_QUOTA);
 		if (!s->st->by_rank[r]->hold_count && s->st->by_rank[r]->row->base_state != NODE_FUTURE)
@@ -596,6 +616,33 @@ static void find_expected_nodes(struct survey *s)
 	mu_bits_and(&s->expected, &s->nodes);
 }
 
+static bool fits_beside_reserved(const struct survey *s, const struct mu_bits *nodes)
+{
+	MU_CLEANUP(sch__veil_off) struct sch_veil veil = {0};
+	struct sch_cycle *c = &s->refusal->cycle;
+
+	sch__veil_on(&veil, &c->overlay, c->arena, s->resv, s->now_usec, s->refusal->end_usec);
+	return sch__fits_beside_running(s->refusal, &s->request->need, nodes) > 0;
+}
+
+/* The scheduler's refusal of a node is about one task. So a partly reserved node has none, even if the job lacks just that part. */
+static void refuse_partly_reserved(struct survey *s)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits idle = {0};
+
+	for (uint32_t r = mu_bits_next(&s->nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s->nodes, r + 1))
+		if (!s->refusal->node[r].cause && !s->st->by_rank[r]->hold_count)
+			mu_bits_set(&idle, r);
+	if (!s->st->resvs.count || sch__resv_confines(s->st, s->resv) ||
+	    !are_enough(s, &s->request->need, &idle) || fits_beside_reserved(s, &idle))
+		return;
+	for (const struct sch_resv *r = sch__resv_next(s->st, NULL); r; r = sch__resv_next(s->st, r))
+		for (uint32_t i = is_in_way(s, r, &idle) ? r->part_count : 0; i-- > 0;)
+			if (mu_bits_test(&idle, r->part[i].node->rank))
+				s->refusal->node[r->part[i].node->rank] =
+				    (struct sch_node_refusal){TRACE_RESERVED_PART, .resv = r};
+}
+
 static void add_all(struct survey *s, const struct mu_bits *allowed)
 {
 	struct sch_obstacles *o = s->o;
@@ -625,6 +672,7 @@ static void add_all(struct survey *s, const struct mu_bits *allowed)
 	}
 	bool has_other_nodes = mu_bits_count(&s->nodes) > mu_bits_count(&s->expected);
 
+	refuse_partly_reserved(s);
 	add_out_of_service(s);
 	if (!add_drained_gpus(s) && has_begun) {
 		add_reservations(s);

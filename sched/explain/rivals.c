@@ -148,17 +148,10 @@ static bool try_against(struct search *s, const struct mu_map *in_order, int64_t
 static void remove_masking_jobs(struct search *s, const Mu__Obstacle *holders)
 {
 	const struct sch_obstacles *o = s->o;
-	uint64_t id = 0;
 
 	for (size_t i = 0; holders && i < holders->n_job; i++)
 		mu_map_put_u64(&s->holders, holders->job[i]->job, sch__job(o->st, holders->job[i]->job));
-	for (struct sch_job *other; (other = sch__job_from(o->st, id + 1, &id));) {
-		uint32_t order = sch__forecast_run(o->question->forecast, other, NULL)->order;
-
-		if (other->state == JOB_PENDING && !other->het_count && other->id != o->job->id &&
-		    (!order || order > o->run->order))
-			mu_map_put_u64(&s->later_jobs, other->id, other);
-	}
+	sch__later_jobs(o, &s->later_jobs);
 }
 
 /* Leaves in the removed jobs those that delay the job. False if the trials are too much work. */

@@ -3,6 +3,7 @@
 
 #include "proto/base/credential.h"
 #include "proto/schema/event_type.h"
+#include "proto/schema/field_numbers.h"
 #include "proto/schema/message_new.h"
 #include "sched/explain/copy.h"
 #include "sched/node/transition.h"
@@ -78,18 +79,66 @@ static void release_nodes(struct sch_resv *r, const struct mu_bits *nodes)
 	mu_bits_andnot(&r->nodes, nodes);
 }
 
-/* Makes the request EVENT as root for each of JOBS, which may be NULL. */
-static void request_for_each(struct sch_state *copy, Mu__Event *event, const struct mu_map *jobs,
-			     int64_t *steps_left, struct mu_arena *arena)
+static void request_as_root(struct sch_state *copy, Mu__Event event, int64_t *steps_left)
 {
 	enum { STEPS_PER_REQUEST = 100 };
 	MU_CLEANUP(sch_changes_free) struct sch_changes changes = {0};
 	Mu__Author root = MU__AUTHOR__INIT;
-	uint64_t key = 0;
 
 	SCH_SET(&root, operator_, true);
 	root.verifier = mu_credential_name(MU_CREDENTIAL_SOCKET);
-	event->author = mu_arena_dup(arena, &root, sizeof root);
+	event.author = &root;
+	(void)sch__copy_fold(copy, &event, &changes, NULL);
+	*steps_left -= STEPS_PER_REQUEST;
+}
+
+static void delete_reservations(struct sch_state *copy, const struct mu_map *names, int64_t *steps_left)
+{
+	Mu__ReservationChanged change = MU__RESERVATION_CHANGED__INIT;
+	Mu__ReservationRow row = MU__RESERVATION_ROW__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+	const uint8_t *key = NULL;
+	size_t len = 0;
+
+	SCH_SET(&change, remove, true);
+	change.row = &row;
+	event.kind_case = MU__EVENT__KIND_RESERVATION_CHANGED;
+	event.reservation_changed = &change;
+	while ((row.name = mu_map_seek(names, key, len, key != NULL, &key, &len))) {
+		request_as_root(copy, event, steps_left);
+		struct sch_resv *in_use = sch__resv(copy, row.name);
+
+		if (in_use) { /* It cannot be deleted while it has jobs. */
+			release_nodes(in_use, &in_use->nodes);
+			in_use->row->licenses = NULL;
+		}
+	}
+}
+
+static void make_eligible(struct sch_state *copy, uint32_t id, const struct sch_trial_removal *removal,
+			  int64_t *steps_left)
+{
+	Mu__JobUpdate update = MU__JOB_UPDATE__INIT;
+	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+	uint32_t field = PB_JobSpec_dependency;
+
+	SCH_SET(&update, job, id);
+	SCH_SET(&update, begin_now, removal->begin_time);
+	update.spec = &spec;
+	update.clear = &field;
+	update.n_clear = removal->dependency ? 1 : 0;
+	event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
+	event.job_update = &update;
+	request_as_root(copy, event, steps_left);
+}
+
+/* Makes the request EVENT for each of JOBS, which may be NULL. */
+static void request_for_each(struct sch_state *copy, Mu__Event *event, const struct mu_map *jobs,
+			     int64_t *steps_left, struct mu_arena *arena)
+{
+	uint64_t key = 0;
+
 	for (const struct sch_job *job; jobs && (job = mu_map_next_u64(jobs, key + 1, &key));) {
 		Mu__ArrayTasks tasks = MU__ARRAY_TASKS__INIT, *some = &tasks;
 		uint32_t id = job->id;
@@ -98,8 +147,7 @@ static void request_for_each(struct sch_state *copy, Mu__Event *event, const str
 		tasks.tasks = sch__tasks_to_change(job, arena);
 		mu_event_set_jobs(event,
 				  &(struct mu_event_jobs){&id, &some, !tasks.tasks, tasks.tasks != NULL});
-		(void)sch__copy_fold(copy, event, &changes, NULL);
-		*steps_left -= STEPS_PER_REQUEST;
+		request_as_root(copy, *event, steps_left);
 	}
 }
 
@@ -121,6 +169,10 @@ struct sch_trial sch__trial_without(const struct sch_state *st, struct sch_job_t
 	hold.kind_case = MU__EVENT__KIND_JOB_HOLD;
 	hold.job_hold = mu_message_new(&mu__job_hold__descriptor, arena);
 	request_for_each(copy, &hold, removal->pending_jobs, steps_left, arena);
+	if (removal->reservations)
+		delete_reservations(copy, removal->reservations, steps_left);
+	if (removal->dependency || removal->begin_time)
+		make_eligible(copy, task.job->id, removal, steps_left);
 	cancel.kind_case = MU__EVENT__KIND_JOB_SIGNAL;
 	cancel.job_signal = mu_message_new(&mu__job_signal__descriptor, arena);
 	request_for_each(copy, &cancel, removal->running_jobs, steps_left, arena);

@@ -1,21 +1,22 @@
 /* sched/explain/trial.h: when a pending job would start if something were otherwise.
  *
  * The scheduler runs forward on a copy of the state, as for an expected start (sched/forecast.h). The pending jobs that are
- * named as in a job's way, drained GPUs that it could do without, and every remedy have passed such a trial, unless the answer
- * says that it was too much work. Nodes that are out of service or reserved get none in the present (refused_nodes.c): they
- * are named if the job cannot do without them, or is expected to start on them. For a past wait, see wait_cause.c. */
+ * named as in a job's way (rivals.h), outages and reservations (cause_trial.h), and every remedy get such a trial, unless the
+ * answer says that it was too much work. For a past wait, see wait_cause.c. */
 #ifndef SCHED_EXPLAIN_TRIAL_H
 #define SCHED_EXPLAIN_TRIAL_H
 
 #include "sched/explain/dependency.h"
 #include "sched/explain/forecast.h"
 
-/* What a trial does without. Each member may be NULL. */
+/* What a trial does without. Each pointer may be NULL. */
 struct sch_trial_removal {
 	const struct mu_bits *outage;	   /* these nodes and all their GPUs are in service */
 	const struct mu_bits *reserved;	   /* no reservation of others has any part of these nodes */
+	const struct mu_map *reservations; /* values: names; they are deleted, or emptied */
 	const struct mu_map *pending_jobs; /* by ID; they are held */
-	const struct mu_map *running_jobs; /* by ID; they are cancelled */
+	const struct mu_map *running_jobs; /* by ID; they are cancelled, as are any pending ones among them */
+	bool dependency, begin_time;	   /* of the job itself */
 };
 
 struct sch_trial {

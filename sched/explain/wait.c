@@ -123,6 +123,8 @@ static bool has_no_end(const Mu__Obstacle *o)
 {
 	if (o->item)
 		return o->root && o->root->state == JOB_PENDING && !o->root->plan_usec;
+	if (o->kind == OBSTACLE(KEPT_NODES) && o->resource) /* by a service */
+		return true;
 	if (o->kind == OBSTACLE(HOLD) || o->kind == OBSTACLE(CONSTRAINTS) ||
 	    o->kind == OBSTACLE(PARTITION_STATE) || o->kind == OBSTACLE(NODES_DOWN))
 		return true;
@@ -142,6 +144,8 @@ static int relevance(const struct wait *w, const Mu__Obstacle *o)
 	int64_t end_usec = o->lifted_usec ? o->lifted_usec : o->until_usec;
 
 	if (o->never != wait->never || differs(o->partition, run->partition) || differs(o->qos, run->qos))
+		return 0;
+	if (o->kind == OBSTACLE(OTHER) && !o->reason) /* The other obstacles hide it. */
 		return 0;
 	if (!run->order)
 		return 1 + has_reason + (run->was_pending && !run->plan.start_usec && has_no_end(o) ? 2 : 0);

@@ -1,8 +1,8 @@
 /* sched/explain/wait_cause.c: charges one moment of a wait to one cause; see sch_explain_cause in sched/why.h.
  *
  * The first of these that applies counts:
- * 1. The job's pending reason, unless it waits for nodes.
- * 2. Nodes that are out of service or reserved, if a trial (trial.h) with them starts the job at once.
+ * 1. The job's pending reason, unless it waits for nodes or for a reservation of others.
+ * 2. Nodes that are out of service or reserved, or reserved licenses, if a trial (trial.h) with them starts the job at once.
  * 3. Its team's jobs, if they fill its quota, and a trial without them starts it at once.
  * 4. The team of the job in its way.
  * An outage or reservation that fails its trial never counts; if no job is in the way either, the moment is not examined.
@@ -133,35 +133,48 @@ static Mu__Obstacle *find_full_quota(const struct moment *m, const Mu__WaitRow *
 	return mu_arena_dup(m->arena, &row, sizeof row);
 }
 
-/* Whether find_withheld_nodes tries O. No trial does without a reservation of licenses. */
+/* The first reservation of licenses in WAIT, if the job would start now without all of them; else NULL. */
+static Mu__Obstacle *find_reserved_licenses(const struct moment *m, const Mu__WaitRow *wait)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits own = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map names = {0};
+	Mu__Obstacle *first = NULL;
+
+	for (size_t i = wait->n_obstacle; i-- > 0;) {
+		if (wait->obstacle[i]->kind != OBSTACLE(RESERVATION) ||
+		    wait->obstacle[i]->reason != REASON_Licenses)
+			continue;
+		first = wait->obstacle[i];
+		mu_map_put_str(&names, first->name, first->name);
+	}
+	if (!first || !starts_without(m, &(struct sch_trial_removal){.reservations = &names}, &own))
+		return NULL;
+	return first;
+}
+
 static bool is_withheld(const Mu__Obstacle *o)
 {
-	return o->kind == OBSTACLE(NODES_DOWN) ||
-	       (o->kind == OBSTACLE(RESERVATION) && o->reason != REASON_Licenses);
+	return o->kind == OBSTACLE(NODES_DOWN) || o->kind == OBSTACLE(RESERVATION);
 }
 
-static Mu__Obstacle *find_kind(const Mu__WaitRow *wait, Mu__ObstacleKind kind)
-{
-	for (size_t i = 0; i < wait->n_obstacle; i++)
-		if (wait->obstacle[i]->kind == kind)
-			return wait->obstacle[i];
-	return NULL;
-}
-
-/* For a job that waits for nodes, and whose answer WAIT has the main obstacle FIRST. NULL if FIRST fails its trial and
- * no job is in the way. */
+/* Steps 2 to 4, for a job whose answer WAIT has the main obstacle FIRST. NULL if FIRST fails its trial and no job is in the
+ * way. */
 static Mu__Obstacle *find_by_trial(const struct moment *m, const Mu__WaitRow *wait, Mu__Obstacle *first)
 {
 	Mu__Obstacle *o = find_withheld_nodes(m);
 
+	if (!o)
+		o = find_reserved_licenses(m, wait);
 	if (!o)
 		o = find_full_quota(m, wait);
 	if (o)
 		return o;
 	if (!is_withheld(first))
 		return first;
-	o = find_kind(wait, OBSTACLE(RESOURCES));
-	return o ? o : find_kind(wait, OBSTACLE(PRIORITY));
+	for (size_t i = 0; i < wait->n_obstacle; i++)
+		if (wait->obstacle[i]->n_job && !wait->obstacle[i]->item)
+			return wait->obstacle[i];
+	return NULL;
 }
 
 static Mu__WaitCause cause_of(const struct sch_job *job, const Mu__Obstacle *o)
@@ -229,17 +242,15 @@ Mu__WaitCause sch_explain_cause(const struct sch_state *st, const struct sch_wai
 	const Mu__WaitRow *wait = explain(st, *question, steps_left, arena);
 
 	*ret_obstacle = NULL;
-	for (size_t i = 0; wait && i < wait->n_obstacle; i++) {
-		bool has_reserved_license = o && o->kind == OBSTACLE(LICENSES) && !o->n_job &&
-					    wait->obstacle[i]->reason == REASON_Licenses;
-
-		if (!o || wait->obstacle[i]->is_main || (has_reserved_license && o->is_main))
+	for (size_t i = 0; wait && i < wait->n_obstacle; i++)
+		if (!o || wait->obstacle[i]->is_main)
 			o = wait->obstacle[i];
-	}
 	if (!o)
 		return CAUSE(NOT_EXAMINED);
-	if (sch__is_about_nodes(job->reason) && o->kind != OBSTACLE(OTHER) && !o->for_limit &&
-	    sch__first_part(st, job))
+	bool waits_for_nodes =
+	    sch__is_about_nodes(job->reason) && o->kind != OBSTACLE(OTHER) && !o->for_limit;
+
+	if ((waits_for_nodes || is_withheld(o)) && sch__first_part(st, job))
 		o = find_by_trial(&(struct moment){st, job, question->task, steps_left, arena}, wait, o);
 	if (!o)
 		return CAUSE(NOT_EXAMINED);

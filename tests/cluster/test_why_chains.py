@@ -31,3 +31,14 @@ def test_why_follows_tasks_and_roots(t):
     for job in (after_own, after_foreign):
         check(OTHER not in why(c, job, "--json"), "the JSON of job %d names another user", job)
     c.run("scancel", holder, own, foreign, after_own, after_foreign).ok()
+
+
+@test(prolog=False)
+def test_why_names_rerun(t):
+    """The failed task is named also after the controller has purged it."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MinJobAge": "2"})
+    array = c.sbatch("-a1-3", "--wrap", "test $SLURM_ARRAY_TASK_ID != 2")
+    job = c.sbatch("-d", "afterok:%d" % array, "--wrap", "true")
+    wait_until("the purge", 60, lambda: c.run("squeue", "-h", "-tall", "-o%i").ok().out.split() == [str(job)])
+    text = c.run("muster", "why", job).ok().out
+    check("job %d_2 is FAILED" % array in text and "What helps: muster rerun %d," % array in text, "the answer: %s", text)

@@ -121,7 +121,7 @@ static const char *check_kind(struct story *s, const Mu__WaitRow *wait, const Mu
 				return "a job ahead is not in the queue";
 		return NULL;
 	case KIND(OTHER):
-		return o->queued_count ? NULL : "no cause is named";
+		return o->queued_count || o->job_count ? NULL : "no cause is named";
 	default:
 		return NULL;
 	}

@@ -270,26 +270,40 @@ static void hold_later_jobs(struct story *s, const struct answer *answer)
 	}
 }
 
-/* Without its named causes, the job starts sooner. That can fail although they are true, because the whole schedule changes.
- * So the result is only counted, and the caller bounds the count. */
-static bool remove_causes(struct story *s, const void *arg)
+/* Removes all obstacles but EXCEPT, which may be NULL, and those in other partitions than its own. False if one cannot be. */
+static bool remove_others(struct story *s, const struct answer *answer, const Mu__Obstacle *except)
 {
-	const struct answer *answer = arg;
 	const Mu__WaitRow *wait = answer->why.wait;
-	size_t first = s->h.count;
+	const char *partition = except ? except->partition : NULL;
 
 	hold_later_jobs(s, answer);
 	if (wait->later_obstacle && !remove_obstacle(s, wait->job, wait->later_obstacle))
+		return false;
+	for (size_t i = 0; i < wait->n_obstacle; i++) {
+		const Mu__Obstacle *o = wait->obstacle[i];
+		bool is_elsewhere = partition && o->partition && strcmp(o->partition, partition) != 0;
+
+		if (o != except && !is_elsewhere && !remove_obstacle(s, wait->job, o))
+			return false;
+	}
+	return true;
+}
+
+/* Without its named causes, the job starts sooner. */
+static bool remove_causes(struct story *s, const void *arg)
+{
+	const struct answer *answer = arg;
+	size_t first = s->h.count;
+
+	if (!remove_others(s, answer, NULL)) {
+		puts("count causes-not-removable 1");
 		return true;
-	for (size_t i = 0; i < wait->n_obstacle; i++)
-		if (!remove_obstacle(s, wait->job, wait->obstacle[i]))
-			return true;
+	}
 	if (!elapse_until(s, answer->start_usec - SECOND))
 		return false;
-	if (real_start(s, first, wait->job))
-		puts("count causes-removed-and-sooner 1");
-	else
-		printf("count causes-removed-in-vain 1\nJob %u %s", wait->job, answer->text);
+	if (!real_start(s, first, answer->why.wait->job))
+		return report(s, answer, "without its causes, it starts no sooner");
+	puts("count causes-removed-and-sooner 1");
 	return true;
 }
 
@@ -325,37 +339,71 @@ static bool starts_in_time(struct story *s, const void *arg)
 		sch_forecast_free(forecast);
 		start_usec = usec ? MIN(usec, start_usec) : start_usec;
 	}
-	if (!o->n_job)
+	bool is_queue = o->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY;
+
+	if (!is_queue)
 		(void)remove_obstacle(s, id, o);
-	for (size_t i = 0; i < o->n_job; i++)
+	for (size_t i = 0; is_queue && i < o->n_job; i++)
 		act_on_record(s, "hold", o->job[i]->job);
 	return elapse_until(s, start_usec - SECOND) && real_start(s, first, id);
 }
 
-/* The job starts sooner without the jobs that are named as ahead of it, and with the drained GPUs that are named. */
+/* Whether the obstacle still delays the job once all others are removed. */
+static bool delays_without_others(struct story *s, const void *arg)
+{
+	const struct claim *claim = arg;
+	uint32_t id = claim->answer->why.wait->job;
+	int64_t start_usec = claim->answer->start_usec;
+	size_t first = s->h.count;
+
+	if (!remove_others(s, claim->answer, claim->obstacle)) {
+		puts("count causes-not-removable 1");
+		return true;
+	}
+	struct sch_forecast *forecast = new_forecast(s);
+	int64_t usec = sch_forecast_start(forecast, id, NULL).usec;
+
+	sch_forecast_free(forecast);
+	start_usec = usec ? MIN(usec, start_usec) : start_usec;
+	(void)remove_obstacle(s, id, claim->obstacle);
+	return start_usec > s->h.now_usec && elapse_until(s, start_usec - SECOND) && real_start(s, first, id);
+}
+
+/* What is checked of O, as a word for the counts; NULL if nothing is. */
+static const char *claim_of(const Mu__Obstacle *o)
+{
+	if (o->kind == MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN)
+		return o->resource ? "gpus" : "nodes";
+	if (o->kind == MU__OBSTACLE_KIND__OBSTACLE_RESERVATION)
+		return o->never ? NULL : "reservations";
+	if (!o->n_job || o->n_job != o->job_count || o->for_limit || o->for_quota)
+		return NULL;
+	if (o->kind == MU__OBSTACLE_KIND__OBSTACLE_OTHER)
+		return "hidden-jobs";
+	return o->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY ? "jobs" : NULL;
+}
+
+/* The job starts sooner without each queue, outage and reservation that is named, at least once what hides it is removed. */
 static bool check_claims(struct story *s, const struct answer *answer)
 {
 	const Mu__WaitRow *wait = answer->why.wait;
 
-	if (wait->search_cut)
-		puts("count causes-not-tried 1");
-	for (size_t i = 0; i < wait->n_obstacle && !wait->search_cut; i++) {
+	for (size_t i = 0; i < wait->n_obstacle; i++) {
 		const Mu__Obstacle *o = wait->obstacle[i];
-		bool is_queue = o->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY && !o->for_limit &&
-				!o->for_quota && o->n_job == o->job_count;
+		struct claim alone = {.answer = answer, .obstacle = o}, masked = alone;
+		bool is_queue = o->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY;
 
-		if (!is_queue && !(o->kind == MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN && o->resource))
+		if (!claim_of(o))
 			continue;
-		struct claim masked = {.answer = answer, .obstacle = o, .is_masked = true};
-
+		masked.is_masked = true;
 		if (i && wait->obstacle[i - 1]->kind == MU__OBSTACLE_KIND__OBSTACLE_RESOURCES)
 			masked.holders = wait->obstacle[i - 1];
-		if (!branch(s, starts_in_time, &(struct claim){.answer = answer, .obstacle = o}) &&
-		    !(is_queue && branch(s, starts_in_time, &masked)))
-			return report(s, answer,
-				      is_queue ? "without the jobs ahead, it starts no sooner"
-					       : "with the drained GPUs, it starts no sooner");
-		printf("count causes-confirmed-%s 1\n", is_queue ? "jobs" : "gpus");
+		if (!branch(s, starts_in_time, &alone) &&
+		    !branch(s, is_queue ? starts_in_time : delays_without_others, &masked))
+			return report(
+			    s, answer,
+			    mu_arena_printf(&s->arena, "the %s that it names do not delay it", claim_of(o)));
+		printf("count causes-confirmed-%s 1\n", claim_of(o));
 	}
 	return true;
 }
@@ -491,8 +539,12 @@ static bool check_present(struct story *s, const struct answer *answer)
 	const char *statement = answer_false_statement(s, answer->why.wait);
 	bool ok = (!statement || report(s, answer, statement)) && check_charge(s, answer);
 
-	if (answer->why.wait->simulated && answer->start_usec > s->h.now_usec && !answer->array &&
-	    !(branch(s, remove_causes, answer) && check_claims(s, answer)))
+	bool has_later_start =
+	    answer->why.wait->simulated && answer->start_usec > s->h.now_usec && !answer->array;
+
+	if (has_later_start && answer->why.wait->search_cut)
+		puts("count causes-not-tried 1");
+	else if (has_later_start && !(branch(s, remove_causes, answer) && check_claims(s, answer)))
 		ok = false;
 
 	for (size_t i = 0; i < answer->why.n_help; i++)
@@ -545,7 +597,7 @@ static bool check_future(struct story *s, const struct answer *answers, size_t c
 	return ok;
 }
 
-/* The newest pending jobs, and then one of each other reason. */
+/* The newest pending jobs, and then one of each other reason. Of a service, only the replicas wait. */
 static size_t choose_jobs(const struct story *s, uint32_t ret_ids[JOBS_MAX])
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits reasons = {0};
@@ -554,7 +606,7 @@ static size_t choose_jobs(const struct story *s, uint32_t ret_ids[JOBS_MAX])
 	for (uint32_t id = sch_cluster(s->h.st)->next_job_id; id && count < JOBS_MAX; id--) {
 		const Mu__JobRow *job = sch_job(s->h.st, id);
 
-		if (!job || job->state != JOB_PENDING ||
+		if (!job || job->state != JOB_PENDING || job->service ||
 		    (count >= JOBS_MAX / 2 && mu_bits_test(&reasons, job->reason)))
 			continue;
 		mu_bits_set(&reasons, job->reason);

@@ -16,9 +16,9 @@ const blockerLinks = (ids, total, params = {}, labels = []) => h("span", { class
 
 /** @param {Obstacle} obstacle @param {number} nowUsec */
 function describeObstacle({ reason, never, text, remedy, remedy_is_certain: isCertain, jobs, job_count: total, depends_on: parent }, nowUsec) {
-  const ids = [...new Set([...jobs.map((job) => job.job_id), ...(parent ? [parent] : [])])];
+  const ids = jobs.length || !parent ? jobs.map((job) => job.job_id) : [parent];
   return h("li", {},
-    h("div", {}, h("strong", {}, reason), " ", never && badge("never")),
+    reason !== "None" && h("div", {}, h("strong", {}, reason), " ", never && badge("never")),
     h("div", {}, inBrowserZone(text, nowUsec)),
     ids.length > 0 && h("div", {}, h("span", { class: "muted" }, "Blocking jobs: "),
       blockerLinks(ids, total, {}, jobs.map((job) => job.id))),
