@@ -309,7 +309,7 @@ def test_page_usage_of_reservations(t):
     c.run("scontrol", "update", "nodename=n1", "comment=later").ok()
     for user, nodes in ((USER, 1), (None, 2)):  # Nobody is charged for n3, so only the cluster's total has it.
         usage = rest.Client(local.web_url(c.c), rest.token_of(c, user)).get(MUSTER + "usage?from=%d&to=%d" % (start, start + 2)).ok()
-        equal([usage[name]["cpu_sec"] for name in ("allocated", "maintenance", "charged")], [4 * nodes, 4, 8], "the CPU seconds for %s" % user)
+        equal([usage[name]["cpu_sec"] for name in ("allocated", "maintenance", "charged")], [4 * nodes, 4, 8], "CPU seconds for %s" % user)
     report = c.run("sreport", "-nP", "-t", "seconds", "cluster", "utilization", "start=uts%d" % start, "end=uts%d" % (start + 2),
                    "format=Allocated").ok().out
     equal(report.strip(), "8", "what sreport counts as allocated")
