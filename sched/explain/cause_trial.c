@@ -89,7 +89,8 @@ static int64_t start_without(const struct sch_obstacles *o, const struct causes 
 			       before_usec ? before_usec - 1 : 0, o->trial_steps, o->arena);
 
 	if (!trial.is_known) {
-		SCH_SET(o->wait, search_cut, true);
+		if (o->run->order) /* Otherwise it needs what is named, whatever a trial shows. */
+			SCH_SET(o->wait, search_cut, true);
 		return TOO_MUCH_WORK;
 	}
 	return trial.run->order ? trial.run->plan.start_usec : NO_START;
