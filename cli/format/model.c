@@ -86,10 +86,16 @@ static void deliver(struct cli_model *m)
 			mu_buf_reset(&result->json);
 	}
 	m->has_delivered = true;
-	if (result)
-		mu_buf_add(&result->json, m->out.data, m->out.len);
-	else
+	if (!result) {
 		fwrite(m->out.data, 1, m->out.len, m->cli->out);
+	} else if (result->json.len) {
+		mu_buf_add(&result->json, m->out.data, m->out.len);
+	} else {
+		struct mu_buf empty = result->json;
+
+		result->json = m->out;
+		m->out = empty;
+	}
 	mu_buf_reset(&m->out);
 }
 

@@ -21,7 +21,7 @@
 #include "proto/base/bits.h"
 #include "proto/value/spec_hints.h"
 
-enum { NAMED_JOBS_MAX = 1000, NAMED_QUERIES_MAX = 2 }; /* Beyond these, a query asks for all jobs. */
+enum { NAMED_JOBS_MAX = 1000, NAMED_QUERIES_MAX = 4 }; /* Beyond these, a query asks for all jobs. */
 
 /* One member that is being written. */
 struct member {

@@ -44,7 +44,7 @@
 	"JobID:.18,Partition:.10,UserName:.9,StartEarliest:.20,StartLikely:.20,StartTime:.20,StartBasis:.12"
 
 enum { SORT_LETTERS_MAX = 64, FIRST_MODEL_WITH_SUBMIT_LINE = 44 };
-enum { JSON_BATCH_JOBS = 2048, JSON_BATCH_BYTES = 4 << 20 };
+enum { JSON_BATCH_JOBS = 256, JSON_BATCH_BYTES = 4 << 20 }; /* A usual batch stays in the processor's cache. */
 
 struct sort_key {
 	char letter;

@@ -150,7 +150,7 @@ static void print_jobs(struct job_printer *p, Mu__JobRow **rows, size_t count)
 
 static int show_all_jobs(struct scontrol *s)
 {
-	enum { BATCH_JOBS = 128 };
+	enum { BATCH_JOBS = 256 };
 	MU_CLEANUP(cli_sorted_jobs_done) struct cli_sorted_jobs jobs = {0};
 	MU_CLEANUP(printer_done) struct job_printer printer = printer_of(s);
 	Mu__Query query = cli_query_for(MU__WHAT__WHAT_JOBS);

@@ -353,6 +353,17 @@ int mu_date_parse(const char *text, int64_t now_usec, int future, const struct m
 	return 0;
 }
 
+/* Writes the last COUNT digits of VALUE and then AFTER, and returns the end. */
+static char *put_digits(char *out, int value, size_t count, char after)
+{
+	unsigned rest = (unsigned)value;
+
+	for (size_t i = count; i-- > 0; rest /= 10)
+		out[i] = (char)('0' + rest % 10);
+	out[count] = after;
+	return out + count + 1;
+}
+
 void mu_date_print(int64_t usec, const struct mu_zone *zone, char out[32])
 {
 	struct tm tm;
@@ -361,7 +372,11 @@ void mu_date_print(int64_t usec, const struct mu_zone *zone, char out[32])
 		return;
 	}
 	zone->breakdown(zone->arg, usec / 1000000, &tm);
-	snprintf(out, 32, "%04u-%02u-%02uT%02u:%02u:%02u", (unsigned)(tm.tm_year + 1900) % 10000,
-		 (unsigned)(tm.tm_mon + 1) % 100, (unsigned)tm.tm_mday % 100, (unsigned)tm.tm_hour % 100,
-		 (unsigned)tm.tm_min % 100, (unsigned)tm.tm_sec % 100);
+	/* A long listing spends a tenth of its time here if this is snprintf. */
+	out = put_digits(out, tm.tm_year + 1900, 4, '-');
+	out = put_digits(out, tm.tm_mon + 1, 2, '-');
+	out = put_digits(out, tm.tm_mday, 2, 'T');
+	out = put_digits(out, tm.tm_hour, 2, ':');
+	out = put_digits(out, tm.tm_min, 2, ':');
+	(void)put_digits(out, tm.tm_sec, 2, 0);
 }
