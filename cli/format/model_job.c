@@ -8,6 +8,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/query.h"
+#include "cli/client/query_fields.h"
 #include "cli/format/array.h"
 #include "cli/format/derived.h"
 #include "cli/format/job_field.h"
@@ -19,9 +20,10 @@
 #include "cli/format/sluid.h"
 #include "proto/base/alloc.h"
 #include "proto/base/bits.h"
+#include "proto/schema/pb.h"
 #include "proto/value/spec_hints.h"
 
-enum { NAMED_JOBS_MAX = 1000, NAMED_QUERIES_MAX = 4 }; /* Beyond these, a query asks for all jobs. */
+enum { NAMED_JOBS_MAX = 1000 }; /* Beyond these, a query asks for all jobs. */
 
 /* One member that is being written. */
 struct member {
@@ -453,12 +455,45 @@ struct cli_job_listing {
 	bool only_states;
 	struct cli_job_sources sources;
 	struct mu_map priorities; /* "JOB PARTITION" -> PriorityRow. PrivateData may hide those. */
-	unsigned named_queries;
-	bool has_all_priorities;
+	bool has_some_priorities, has_all_priorities;
 	struct last_member last[JOB_FIELD_COUNT];
 };
 
-/* Each query loads the nodes, so after a few that name their jobs, one for all is cheaper. */
+struct job_namer {
+	struct cli *cli;
+	Mu__Query *query;
+	struct mu_arena scratch;
+};
+
+static void name_if_in_several_partitions(void *arg, struct mu_view row)
+{
+	struct job_namer *n = arg;
+
+	mu_arena_reset(&n->scratch);
+	const Mu__JobRow *job =
+	    (Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row.data, row.len, &n->scratch);
+
+	if (job && waits_in_several_partitions(job) && n->query->n_job <= NAMED_JOBS_MAX)
+		cli_filter_job(n->cli, n->query, job->id);
+}
+
+/* Makes QUERY name all jobs that wait in several partitions, or none if they cannot be found. */
+static void name_whole_queue(struct cli *c, Mu__Query *query)
+{
+	struct job_namer namer = {.cli = c, .query = query};
+	Mu__Query pending = cli_query_for(MU__WHAT__WHAT_JOBS);
+
+	pending.state = &(uint32_t){JOB_PENDING};
+	pending.n_state = 1;
+	pending.has_slim = pending.slim = true;
+	cli_job_fields_add(&pending, "priority spec.partition", &c->arena);
+	*query = cli_query_for(query->what);
+	if (cli_query(c, &pending, name_if_in_several_partitions, &namer, &(struct mu_err){0}))
+		query->n_job = 0;
+	mu_arena_free(&namer.scratch);
+}
+
+/* Each query loads the nodes, so the second batch that needs one asks for all further batches too. */
 static void load_priorities(struct cli_job_listing *l, Mu__JobRow *const *jobs, size_t count)
 {
 	Mu__Query query = cli_query_for(MU__WHAT__WHAT_PRIORITY);
@@ -473,8 +508,11 @@ static void load_priorities(struct cli_job_listing *l, Mu__JobRow *const *jobs, 
 			cli_filter_job(c, &query, jobs[i]->id);
 	if (!query.n_job)
 		return;
-	l->has_all_priorities = query.n_job > NAMED_JOBS_MAX || ++l->named_queries > NAMED_QUERIES_MAX;
-	if (l->has_all_priorities)
+	if (l->has_some_priorities)
+		name_whole_queue(c, &query);
+	l->has_all_priorities = l->has_some_priorities || query.n_job > NAMED_JOBS_MAX;
+	l->has_some_priorities = true;
+	if (query.n_job > NAMED_JOBS_MAX)
 		query.n_job = 0;
 	if (cli_query_all(c, &query, &mu__priority_row__descriptor, &rows, &found, &(struct mu_err){0}))
 		return;
