@@ -102,11 +102,15 @@ int starts_open(struct answer *a, struct starts *ret)
 						query->likely_days && query->with_early_start};
 	bool is_past = a->source.v->read_only || a->source.has_past_rows || !a->source.live.rows.root;
 	uint32_t only_job = is_past && query->n_job == 1 && !query->has_task ? query->job[0] : 0;
+	/* Monitors poll these, whereas a person who asks about some jobs may just have changed them. */
+	bool lists_all =
+	    query->what == MU__WHAT__WHAT_JOBS && !query->n_job && !query->n_user && !query->n_uid;
 	int code = 0;
 
 	for (enum forecast_kind kind = 0; kind < FORECAST_KINDS && code == 0; kind++) {
 		struct request request = {.base = {.pos = is_past ? a->source.pos : a->source.live.pos,
 						   .is_past = is_past,
+						   .accepts_recent = lists_all,
 						   .simulate = simulate},
 					  .a = a,
 					  .kind = kind};
@@ -114,7 +118,7 @@ int starts_open(struct answer *a, struct starts *ret)
 		if (kind != FORECAST_EXPECTED) {
 			request.base.days = query->likely_days;
 			request.base.job = only_job;
-			request.base.accepts_recent = query->what == MU__WHAT__WHAT_WHY;
+			request.base.accepts_recent = lists_all || query->what == MU__WHAT__WHAT_WHY;
 		}
 		if (is_wanted[kind] && !ret->of[kind])
 			code = forecast_get(&a->source.v->forecasts[is_past ? FORECAST_KINDS + kind : kind],
