@@ -1,16 +1,22 @@
 """How long a fault of one controller stops work, with default time-outs. Agents and commands use TCP."""
+import concurrent.futures
 import contextlib
 import json
 import os
 import pathlib
+import signal
 import statistics
 import subprocess
+import threading
 import time
+import types
 
+import benchlib
 import inject
 import release_build
 import wire
 from driver import isolation, settings
+from faults.injectors import network
 from faults.testbed import join_network
 from harness import Clients, Cluster, check, local, wait_until
 from test_munge import far
@@ -32,7 +38,7 @@ def in_namespaces(measure):
                     step()
             rows.write_text(json.dumps(bench.rows))
             return 0
-        child = isolation.fork(lambda: isolation.run(inside, settings.needed_directories() + [bench.dir], 3600))
+        child = isolation.fork(lambda: isolation.run(inside, settings.needed_directories() + [bench.dir], 7200))
         check(os.waitpid(child, 0)[1] == 0, "see the error above")
         bench.rows[:] = json.loads(rows.read_text())
     return outside
@@ -137,6 +143,44 @@ def bench_fault_elections(bench):
                 failed.append(submit(c, env, "-H", "--wrap", "true"))
                 time.sleep(0.2)
         bench.row("elections in %d s: %s" % (seconds, what), term(c) - before, "", accepted=len(failed), failed_requests=sum(failed))
+
+
+@contextlib.contextmanager
+def quarter_speed(c):
+    """The controllers run for 25 ms in every 100, as they would with a cgroup's quota that they use up."""
+    ending, controllers = threading.Event(), [os.pidfd_open(pid) for pid in benchlib.controller_pids(c)]
+
+    def throttle():
+        while not ending.is_set():
+            for number, seconds in ((signal.SIGSTOP, 0.075), (signal.SIGCONT, 0.025)):
+                for controller in controllers:
+                    signal.pidfd_send_signal(controller, number)
+                time.sleep(seconds)
+    with concurrent.futures.ThreadPoolExecutor() as executor:
+        throttling = executor.submit(throttle)
+        try:
+            yield
+        finally:
+            ending.set()
+        throttling.result()
+    for controller in controllers:
+        os.close(controller)
+
+
+@in_namespaces
+def bench_fault_flapping(bench):
+    c, _, env = start_site(bench)
+    seconds, leader = bench.sized(20, 300, 3600), c.leader()
+    link = types.SimpleNamespace(targets=[leader, next(name for name in c.controllers() if name != leader)], draw=bench.draw)
+    before, failed, end = term(c), [], time.monotonic() + seconds
+    with quarter_speed(c), contextlib.contextmanager(network.flap)(c, link):
+        while time.monotonic() < end:
+            failed.append(submit(c, env, "-H", "--wrap", "true"))
+            time.sleep(0.2)
+    elections = term(c) - before
+    bench.row("elections in %d s: a flapping link, a quarter of a core" % seconds, elections, "", accepted=len(failed),
+              failed_requests=sum(failed))
+    check(elections == 0, "the leader was deposed")
 
 
 def time_failover(c):

@@ -6,7 +6,10 @@
 
 A row's time is the median of five calls. Its CPU time is the least of those, and is that of the command, the controller and the web
 server, without the nodes and the browser. The log advances before each read, as on a busy site, so that at neither size a cache has the
-answer. A read's CPU time therefore leaves out the controller's core thread."""
+answer. A read's CPU time therefore leaves out the controller's core thread.
+
+The exception is the simulation of the queue, which listings share for some seconds (query/store/forecast_cache.h). A read is called at
+least three times, so that its least time is without one. The row `squeue --at {past} --json` has a simulation of its own in every call."""
 import collections
 import contextlib
 import json
@@ -32,7 +35,7 @@ from browser import Browser
 
 GROWTH_TARGET = 15
 NOISE_MS = 5  # The controller also serves the nodes meanwhile.
-ROUNDS, SEQUENCE_SECONDS = 5, 2
+ROUNDS, LEAST_READS, SEQUENCE_SECONDS = 5, 3, 2
 OPEN_VIEW = """const main = document.querySelector("main");
                return new Promise(resolve => {
                  new MutationObserver(() => {
@@ -129,7 +132,7 @@ class Caller:
     def measure(self, rows, only_reads):
         """The Figures of each row, by its name. A slow sequence has fewer rounds."""
         samples, began = collections.defaultdict(list), time.monotonic()
-        for _ in range(ROUNDS):
+        for done in range(1, ROUNDS + 1):
             for index, row in enumerate(rows):
                 if only_reads:
                     self.names["past"] = self.site.new_moment()
@@ -138,7 +141,7 @@ class Caller:
                 samples[table.name_of(row)].append([1e3 * (end - start) for end, start in zip(self.clocks(only_reads), before)])
                 if index == 0:
                     self.names["new"] = made
-            if time.monotonic() - began > SEQUENCE_SECONDS:
+            if time.monotonic() - began > SEQUENCE_SECONDS and (done >= LEAST_READS or not only_reads):
                 break
         return {name: Figures(statistics.median(wall for wall, _ in values), min(cpu for _, cpu in values))
                 for name, values in samples.items()}

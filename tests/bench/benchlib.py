@@ -34,6 +34,8 @@ class Bench:
     def __exit__(self, *_):
         for cluster in self.clusters:
             cluster.down()
+        for step in reversed(self.after):
+            step()
         shutil.rmtree(self.dir, ignore_errors=True)
 
     def say(self, sentence, *values):

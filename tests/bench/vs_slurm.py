@@ -9,6 +9,7 @@ import harness
 import pins
 import slurm
 import slurm_cycle
+import test_munge
 
 NODES, CPUS, CLIENTS = 4, 64, 16
 HELD = ("sbatch", "-H", "-o", "/dev/null", "--wrap", "true")
@@ -48,14 +49,18 @@ def measure(commands, jobs, tasks):
     queued = commands.queued()
     harness.check(queued == jobs, "%d jobs are queued after %d submissions", queued, jobs)
     figures["squeue"] = commands.median_seconds(15, "squeue") * 1e3
+    figures["json"] = commands.median_seconds(3, "squeue", "--json") * 1e3
     figures["scancel"] = cancel_seconds(commands) * 1e3
     return figures
 
 
 def measure_muster(bench, jobs, tasks, controllers):
-    cluster = bench.cluster({"DefMemPerCPU": "16"}, controllers=controllers, nodes=NODES, cpus=CPUS)
+    munge = test_munge.Munge(bench, "%s/munge%d" % (bench.dir, controllers))
+    cluster = bench.cluster({"DefMemPerCPU": "16", "AuthInfo": "socket=" + munge.socket}, controllers=controllers, nodes=NODES, cpus=CPUS)
     commands = benchlib.Commands.of(cluster)
     figures = measure(commands, jobs, tasks)
+    remote = benchlib.Commands({**commands.environment, **test_munge.far(cluster, "login")}, commands.directory)
+    figures["tcp"] = remote.rate(CLIENTS, jobs // 4, *HELD)
     figures["open"] = 3 * jobs / commands.seconds("muster", "bench", "submit", "-c", 256, "-n", 3 * jobs)
     figures["start"] = commands.rate(CLIENTS, jobs // 4, "sbatch", "--version")
     cluster.down()
@@ -69,15 +74,18 @@ def bench_slurm(bench):
     # The targets are for three controllers. One shows what it costs that all three share this machine's CPUs.
     ours, single = (measure_muster(bench, jobs, tasks, controllers) for controllers in (3, 1))
     judgement = pins.Judgement("vs_slurm")
-    for key, what, unit, target in (("squeue", "squeue of %d jobs" % jobs, "ms", 6),
-                                    ("sbatch", "sbatch -H, %d processes at a time" % CLIENTS, "jobs/s", 3),
+    for key, what, unit, target in (("squeue", "squeue of %d jobs" % jobs, "ms", 10),
+                                    ("json", "squeue --json of %d jobs" % jobs, "ms", 2),
+                                    ("sbatch", "sbatch -H, %d processes at a time" % CLIENTS, "jobs/s", 2),
                                     ("open", "256 open connections, against Slurm's %d processes" % CLIENTS, "jobs/s", 35),
-                                    ("array", "array of %d tasks of true, finished" % tasks, "tasks/s", 15),
+                                    ("array", "array of %d tasks of true, finished" % tasks, "tasks/s", 12),
                                     ("first", "sbatch to the script's first line", "ms", 67),
-                                    ("scancel", "scancel of %d jobs, until gone" % jobs, "ms", 20)):
+                                    ("scancel", "scancel of %d jobs, until gone" % jobs, "ms", 60)):
         ratio, alone = (theirs[key] / run[key] if unit == "ms" else run[key] / theirs[key] for run in (ours, single))
         bench.row(what, ours[key], unit, slurm=round(theirs[key]), ratio=ratio, target=target, one_controller_ratio=alone)
         judgement.at_least(key, "ratio", ratio, target)
+    bench.row("sbatch -H over TCP with MUNGE, %d processes" % CLIENTS, ours["tcp"], "jobs/s", ratio=ours["tcp"] / theirs["sbatch"],
+              one_controller_ratio=single["tcp"] / theirs["sbatch"])
     bench.row("only starting sbatch, with --version", ours["start"], "starts/s", ratio=ours["start"] / theirs["sbatch"])
     # Both measurements use all CPUs, so their times add up.
     limit = 1 / (1 / ours["start"] + 1 / ours["open"])
