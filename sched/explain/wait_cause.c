@@ -3,6 +3,7 @@
  * The first of these that applies counts:
  * 1. The job's pending reason, unless it waits for nodes or for a reservation of others.
  * 2. Nodes that are out of service or reserved, or reserved licenses, if a trial (trial.h) with them starts the job at once.
+ *    If they are its pending reason and outlast the jobs in its way, the trial also does without those and all pending jobs.
  * 3. Its team's jobs, if they fill its quota, and a trial without them starts it at once.
  * 4. The team of the job in its way.
  * An outage or reservation that fails its trial never counts; if no job is in the way either, the moment is not examined.
@@ -157,10 +158,44 @@ static bool is_withheld(const Mu__Obstacle *o)
 	return o->kind == OBSTACLE(NODES_DOWN) || o->kind == OBSTACLE(RESERVATION);
 }
 
+/* Whether the outage or reservation O lasts longer than the jobs that WAIT names, and the job starts at once without both. */
+static bool outlasts_jobs(const struct moment *m, const Mu__WaitRow *wait, const Mu__Obstacle *o)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits outage = {0}, own MU_CLEANUP(mu_bits_free) = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map names = {0}, running MU_CLEANUP(mu_map_clear) = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map pending = {0};
+
+	for (size_t i = 0; i < wait->n_obstacle; i++) {
+		const Mu__Obstacle *other = wait->obstacle[i];
+
+		if (o->until_usec && other->kind == OBSTACLE(RESOURCES) && other->until_usec > o->until_usec)
+			return false;
+		for (size_t k = 0; k < other->n_job && !other->item; k++)
+			mu_map_put_u64(&running, other->job[k]->job, sch__job(m->st, other->job[k]->job));
+	}
+	sch__later_jobs(&(struct sch_obstacles){.st = m->st,
+						.question = &(struct sch_wait_question){0},
+						.job = m->job,
+						.run = sch__forecast_run(NULL, m->job, NULL)},
+			&pending);
+	if (o->kind == OBSTACLE(RESERVATION))
+		mu_map_put_str(&names, o->name, o->name);
+	else
+		(void)sch__name_bits(m->st, o->node_list, m->arena, &outage, &(struct mu_err){0});
+	struct sch_trial_removal removal = {
+	    .outage = &outage, .reservations = &names, .pending_jobs = &pending, .running_jobs = &running};
+
+	return starts_without(m, &removal, &own);
+}
+
 /* Steps 2 to 4, for a job whose answer WAIT has the main obstacle FIRST. NULL if FIRST fails its trial and no job is in the
  * way. */
 static Mu__Obstacle *find_by_trial(const struct moment *m, const Mu__WaitRow *wait, Mu__Obstacle *first)
 {
+	bool is_its_reason = is_withheld(first) && !sch__is_about_nodes(m->job->reason);
+
+	if (is_its_reason && outlasts_jobs(m, wait, first))
+		return first;
 	Mu__Obstacle *o = find_withheld_nodes(m);
 
 	if (!o)

@@ -121,8 +121,7 @@ def test_why_silence_and_boot(t):
     equal(allowed_sec(group), 400, "the limit of the boot")
     c.kill("n1")
     wait_said(c, running, "Phase on n1: silent since 2", "(SlurmdTimeout)")
-    # With n1 in service it would not have started either, so its wait is charged to the job there.
-    wait_said(c, job, "It waits for an agent that does not respond on n1", "its team's jobs and limits: job %d" % running)
+    wait_said(c, job, "It waits for an agent that does not respond on n1", "nodes out of service: n1")
     c.start("n1")
     c.run("scancel", job, running, booting).ok()
     c.wait_ended(job, running)
