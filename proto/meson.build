@@ -18,6 +18,7 @@ proto_lib = static_library('mu_proto', schema_src, files(
     'value/limit_fields.c', 'value/run_xids.c', 'value/service.c', 'value/reservation_assoc.c',
     'schema/assign.c',
     'value/bare_gres.c',
+    'value/repair.c', 'config/conf_repair.c', 'config/repair_settings.c',
     'value/spec_hints.c', 'value/tasks.c', 'value/tres.c', 'value/units.c', 'value/usage.c', 'value/why.c',
     'value/gpu_drain.c', 'value/handover.c',
     'value/quota_use.c', 'value/why_factor.c', 'value/why_order.c', 'value/why_idle.c', 'value/why_obstacle.c', 'value/why_phrases.c', 'value/why_quota.c',

@@ -40,6 +40,7 @@ sched_src = files(
     'backfill/replica_victims.c', 'job/replica_report.c', 'job/service_revision.c', 'state/ready_replicas.c',
     'service/condition.c', 'service/controller.c', 'service/places.c', 'service/release.c', 'service/review.c', 'service/scaling.c', 'service/turns.c',
     'job/state_changes.c',
+    'job/node_test.c', 'state/node_test.c', 'repair/readiness.c', 'repair/record.c', 'repair/review.c', 'repair/test_job.c',
     'trace/facts.c', 'trace/gpus.c', 'trace/nodes.c', 'trace/queue.c', 'trace/replay.c', 'trace/victims.c',
     'job/time_limit.c', 'job/reported_result.c', 'job/run_outcome.c', 'apply/evolve_end.c', 'released/attempt_ended.c',
     'job/depend.c', 'job/depend_cycle.c', 'job/errand.c', 'job/mail.c', 'job/evolve_attempt.c', 'job/evolve_job.c', 'job/evolve_report.c',

@@ -13,6 +13,7 @@
 #include "proto/value/handover.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
+#include "proto/value/repair.h"
 #include "proto/value/states.h"
 
 /* A controller whose clock is 5 s from the others' cannot lead. */
@@ -285,6 +286,14 @@ static void report_state(struct doctor *d, const char *names, const char *state,
 			   doctor_find_role(d, first->name, true) ? "correct the faults of %s above"
 								  : "run muster doctor on %s",
 			   first->name);
+	else if (mu_repair_of(first)->phase == MU_PHASE(GIVEN_UP))
+		report_fix(
+		    &d->report,
+		    "when it is mended, have it tested again: scontrol update NodeName=%s State=RESUME",
+		    names);
+	else if (mu_repair_hold(first) && (first->gpu_hold_bytes || first->drained_for))
+		report_fix(&d->report,
+			   "no resume is needed: they return to service when they are healthy and tested");
 	else if (first->gpu_hold_bytes && (!first->gpu_fault || first->gpu_fault_is_common))
 		report_fix(
 		    &d->report,

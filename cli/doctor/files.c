@@ -184,6 +184,8 @@ static const struct program {
     {MU_KEY_SuspendProgram, AS_CONTROLLER, false},
     {MU_KEY_ResumeProgram, AS_CONTROLLER, false},
     {MU_KEY_ResumeFailProgram, AS_CONTROLLER, false},
+    {MU_KEY_MusterNodeTest, AS_ROOT, false},
+    {MU_KEY_MusterNodeRepair, AS_CONTROLLER, false},
     {MU_KEY_ResvProlog, AS_CONTROLLER, false},
     {MU_KEY_ResvEpilog, AS_CONTROLLER, false},
 };

@@ -16,6 +16,7 @@
 #include "proto/value/condition.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
+#include "proto/value/repair.h"
 #include "proto/value/states.h"
 
 static void node_devices(struct mu_json *j, const Mu__NodeRow *n)
@@ -197,6 +198,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	}
 	json_array_end(j);
 	json_text(j, "common_switch", n->common_switch);
+	json_text(j, "repair_phase", mu_repair_phase_name(mu_repair_of(n)->phase));
 	json_text(j, "reason", n->reason);
 	when(j, "reason_changed_at", n->reason_usec);
 	json_text(j, "reason_set_by_user", n->reason_user);

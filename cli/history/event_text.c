@@ -15,6 +15,7 @@
 #include "proto/value/condition.h"
 #include "proto/value/failure.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/repair.h"
 #include "proto/value/run_cause.h"
 #include "proto/value/states.h"
 #include "cli/history/filter_changes.h"
@@ -219,6 +220,16 @@ static const char *service_verb(const Mu__ServiceAction *action)
 	    [MU__SERVICE_ACTION__KIND__SHORTEN] = "allow a shorter run of"};
 
 	return (size_t)action->kind < sizeof verbs / sizeof *verbs ? verbs[action->kind] : NULL;
+}
+
+static void add_repair_step(struct builder *b, const Mu__RepairStep *step)
+{
+	Mu__NodeRepair shown = MU__NODE_REPAIR__INIT;
+
+	if (!step->next)
+		return;
+	shown.detail = step->next->detail;
+	(void)add_with(b, mu_repair_cause_text(step->next->cause), "node", step->node, &shown, "");
 }
 
 static void add_service_request(struct builder *b, const Mu__ServiceRequest *request)
@@ -517,6 +528,10 @@ static bool add_job_event(struct builder *b, const Mu__Event *e)
 	case MU__EVENT__KIND_REPLICAS_SILENT:
 		for (size_t i = 0; i < e->replicas_silent->n_node; i++)
 			add(b, "withdraw the addresses of silent", "node", e->replicas_silent->node[i]);
+		break;
+	case MU__EVENT__KIND_REPAIRS_DECIDED:
+		for (size_t i = 0; i < e->repairs_decided->n_step; i++)
+			add_repair_step(b, e->repairs_decided->step[i]);
 		break;
 	case MU__EVENT__KIND_RESULT_REPORTED:
 		settings_add_message(add_job(b, "report a result of", e->result_reported->job, NULL, true),

@@ -23,6 +23,7 @@ install_man(
   'muster-overload.7',
   'muster-pbs.1',
   'muster-power.7',
+  'muster-repair.7',
   'muster-programs.7',
   'muster-quotas.7',
   'muster-reconfigure.7',

@@ -28,6 +28,7 @@
 #include "proto/value/condition.h"
 #include "proto/value/handover.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/repair.h"
 #include "proto/value/states.h"
 
 /* ---- nodes ---- */
@@ -127,6 +128,23 @@ static void node_specialization(struct record *r, const Mu__NodeRow *n)
 		mu_buf_printf(&r->out, "MemSpecLimit=%" PRIu64, n->conf->mem_spec_limit_mib);
 }
 
+static void node_repair(struct record *r, const Mu__NodeRow *n, struct mu_arena *a)
+{
+	const Mu__NodeRepair *repair = n->repair;
+
+	if (!repair)
+		return;
+	line(r);
+	mu_buf_printf(&r->out, "RepairPhase=%s RepairTries=%u LastTestTime=%s", mu_repair_phase_name(repair->phase),
+		      repair->tries, date_of(a, repair->tested_usec, "None"));
+	if (repair->job)
+		mu_buf_printf(&r->out, " TestJobId=%u", repair->job);
+	if (repair->detail) {
+		line(r);
+		mu_buf_printf(&r->out, "RepairDetail=%s", repair->detail);
+	}
+}
+
 /* What operators noted about it. */
 static void node_notes(struct record *r, const Mu__NodeRow *n)
 {
@@ -217,6 +235,7 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 		mu_buf_printf(o, "Condition=%s Effect=%s Since=%s Detail=%s", c->name, mu_condition_effect(c),
 			      date_of(a, c->since_usec, "Unknown"), mu_condition_text(c, a));
 	}
+	node_repair(&r, n, a);
 	for (const struct gpu_suspicion *x = suspicions; x; x = x->next) {
 		if (!suspicion_is_open(x, n))
 			continue;

@@ -191,6 +191,8 @@ static struct run_cause find_cause(struct decision *d)
 {
 	const struct run_facts *facts = d->facts;
 
+	if (d->order->phase == MU__PHASE__PHASE_END && d->order->ends_at_once)
+		return at_once(d->order->end_cause);
 	if (d->order->phase == MU__PHASE__PHASE_END)
 		return gently(d->order->end_cause, d->order->end_by_uid);
 	if (facts->step_hit_job_limit)

@@ -23,6 +23,7 @@
 #include "log/ctld/runtime/key_use.h"
 #include "log/ctld/runtime/revocations.h"
 #include "log/ctld/site/removed_users.h"
+#include "log/ctld/site/repairs.h"
 #include "log/ctld/site/user_names.h"
 #include "log/ctld/watch/links.h"
 #include "log/ctld/rpc/request.h"
@@ -452,6 +453,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	if (may_tick(c))
 		ctl_due(c, ctl_keep_due_usec(c));
 	ctl_power_housekeeping(c);
+	ctl_repairs_housekeeping(c);
 	ctl_time_zone_housekeeping(c);
 	ctl_cron_access_housekeeping(c);
 	ctl_user_names_housekeeping(c);

@@ -13,7 +13,7 @@ musterd_exe = executable('musterd', files(
     'commit/decide.c', 'commit/id_skip.c', 'commit/pass.c', 'commit/propose.c', 'commit/restore_hold.c', 'commit/split.c', 'commit/unfinished.c',
     '../previous/ctld/senders.c', '../previous/ctld/window.c',
     'policy/level_hold.c', 'policy/remote_admin.c', 'policy/upgrade.c',
-    'site/power.c', 'site/program.c', 'site/program_notes.c',
+    'site/power.c', 'site/program.c', 'site/program_notes.c', 'site/repairs.c',
     'site/jobcomp.c', 'site/jobcomp_file.c', 'site/jobcomp_text.c',
     '../shared/backup_files.c', '../shared/state_dir.c', 'view/damage.c', 'storage/open.c', 'storage/reclaim.c', 'storage/repair.c', 'storage/scrub.c',
     'view/backup.c', 'view/backup_room.c', 'view/base.c', 'view/keep.c', 'view/project.c', 'view/read.c', 'view/snapshot.c',

@@ -10,6 +10,7 @@
 #include "proto/config/conf_effect.h"
 #include "proto/config/conf_impl.h"
 #include "proto/config/conf_power.h"
+#include "proto/config/conf_repair.h"
 #include "proto/schema/pb.h"
 
 static int finish_topology(struct conf *c)
@@ -55,6 +56,9 @@ static int parse(struct conf *c, const char *text)
 	c->file = c->main;
 	c->line = 0;
 	rc = conf__recover(c, conf__check_confinement(c));
+	if (rc)
+		return rc;
+	rc = conf__recover(c, conf__check_repair(c));
 	if (rc)
 		return rc;
 	conf__report_effects(c);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/config/conf_impl.h"
+#include "proto/config/extra_keys.h"
 
 int conf__node_index(const struct conf *c, const char *name)
 {
@@ -17,7 +18,8 @@ void conf__print_pair(struct mu_buf *out, const char *key, const char *value)
 
 const char *mu_conf_program(const Mu__Config *config, enum mu_conf_key key, size_t index)
 {
-	const char *last = mu_conf_stored(config, key);
+	const char *last =
+	    mu_conf_keys[key].is_extra ? mu_conf_extra(config, key) : mu_conf_stored(config, key);
 	for (size_t i = 0; last && *last; i++) {
 		char name[64];
 		snprintf(name, sizeof name, "%s[%zu]", mu_conf_keys[key].name, i);

@@ -351,6 +351,16 @@ static bool keep_cron_table(struct reader *r, Mu__EventRow *row)
 	return true;
 }
 
+static bool keep_repairs(struct reader *r, Mu__EventRow *row)
+{
+	const Mu__RepairsDecided *decided = row->event->repairs_decided;
+
+	for (size_t i = 0; i < decided->n_step; i++)
+		if (decided->step[i]->test)
+			decided->step[i]->test->has_job_key = 0;
+	return keep_for_operators(r, row);
+}
+
 static bool keep_update(struct reader *r, Mu__EventRow *row)
 {
 	if (!r->a->caller->operator)

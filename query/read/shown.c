@@ -118,7 +118,7 @@ static int note_job(void *arg, struct mu_view key, struct mu_view job, struct mu
 
 	if (state == JOB_PENDING)
 		note_plan(w->nodes, pick_bytes(job, PB_JobRow_plan_nodes));
-	else if (state == JOB_COMPLETING)
+	else if (state == JOB_COMPLETING && !pick_number(job, PB_JobRow_is_node_test))
 		note_completing(w, job);
 	return 0;
 }

@@ -135,7 +135,7 @@ static int check_config(const struct sch_state *st, uint32_t level, const Mu__Co
 	for (size_t i = 0; i < c->n_node && !rc; i++)
 		rc = check_node(st, level, c->node[i], i, same_names ? NULL : &seen, err);
 	for (uint32_t i = 0; i < st->node_count && !rc && !same_names; i++)
-		if (st->node[i]->hold_count && !mu_map_get_str(&seen, st->node[i]->row->name))
+		if ((st->node[i]->hold_count || st->node[i]->test.job) && !mu_map_get_str(&seen, st->node[i]->row->name))
 			rc = mu_fail(err, MU_EBUSY, "Node %s has jobs; it cannot be removed",
 				     st->node[i]->row->name);
 	mu_map_clear(&seen);

@@ -10,6 +10,7 @@
 #include "sched/job/changed.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/evolve_service.h"
+#include "sched/job/node_test.h"
 #include "sched/node/freeze.h"
 #include "sched/policy/priority.h"
 #include "sched/policy/qos_choice.h"
@@ -339,6 +340,7 @@ static void begin_now(struct sch_ev *ev, struct begin *b, int64_t moment)
 		sch__plan_advance(st, j); /* The first plan was this task's. */
 		j = sch__array_split_one(st, j, mu_tasks_ordinal(&j->array->tasks, b->s->task_index));
 	}
+	sch__tests_yield(ev, j, b->a, b->count);
 	sch__job_start(ev, j, b->p, b->in, b->a, b->count, b->need.exclusive, b->shorter_sec, from);
 	j->run->backfilled = b->s->backfilled;
 	sch__run_set_homes(j->run, b->s->homes);

@@ -9,6 +9,7 @@
 #include "sched/job/evolve_report.h"
 #include "sched/job/gpu_idle.h"
 #include "sched/job/hardware_fault.h"
+#include "sched/job/node_test.h"
 #include "sched/job/preempt.h"
 #include "sched/job/run_outcome.h"
 #include "sched/job/shrink.h"
@@ -342,5 +343,7 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 	judge_node(ev, j, a, e);
 	if (e->released)
 		sch__alloc_released(ev, j, a);
+	if (e->released && j->is_node_test)
+		sch__test_released(ev, n);
 	return 0;
 }

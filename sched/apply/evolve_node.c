@@ -4,6 +4,7 @@
 #include "proto/config/conf_fields.h"
 #include "proto/config/line_keys.h"
 #include "proto/value/handover.h"
+#include "proto/value/repair.h"
 #include "sched/apply/gpu_identity.h"
 #include "sched/apply/gpu_update.h"
 #include "sched/apply/node_labels.h"
@@ -34,6 +35,7 @@
 #include "sched/node/power_settings.h"
 #include "sched/node/timeouts.h"
 #include "sched/policy/dynamic_nodes.h"
+#include "sched/repair/record.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
@@ -56,8 +58,12 @@ static void set_reason(struct sch_ev *ev, struct sch_node *n, Mu__ReasonKind kin
 /* Jobs that hold something of N, in ARENA; each once. Folding may change the node's own list. */
 static struct sch_hold *holds_of(struct sch_ev *ev, const struct sch_node *n, uint32_t *ret_count)
 {
-	*ret_count = n->hold_count;
-	return mu_arena_dup(ev->arena, n->hold, n->hold_count * sizeof(n->hold[0]));
+	struct sch_hold *hold = mu_arena_alloc(ev->arena, (n->hold_count + 1) * sizeof(n->hold[0]));
+	for (uint32_t i = 0; i < n->hold_count; i++)
+		hold[i] = n->hold[i];
+	hold[n->hold_count] = n->test;
+	*ret_count = n->hold_count + (n->test.job != NULL);
+	return hold;
 }
 
 static void fail_jobs(struct sch_ev *ev, struct sch_node *n)
@@ -202,13 +208,13 @@ static void copy_words(struct sch_node *n, const Mu__NodeRow *said)
 }
 
 /* ReturnToService: 0 never by itself, 1 only a node that was down for its silence, 2 always. A stateless node that
- * has a new key follows at least rule 1. */
+ * has a new key follows at least rule 1, and so does one that is being repaired. */
 static bool comes_back(const struct sch_ev *ev, const struct sch_node *n)
 {
 	uint32_t rule = sch__conf(ev->st)->return_to_service;
 	if (n->row->flags & NODE_FLAG_REBOOT_ISSUED || n->row->stays_down)
 		return false;
-	return rule >= 2 || ((rule == 1 || n->row->replaced) && sch__reason_is_silence(n->row));
+	return rule >= 2 || ((rule == 1 || n->row->replaced || mu_repair_hold(n->row)) && sch__reason_is_silence(n->row));
 }
 
 /* Shown as the user behind a fault that the node reported itself. */
@@ -380,7 +386,9 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	sch__node_class(ev->st, n);
 	sch__gpu_drains_follow(ev, n);
 	part_cpus(ev->st, n, cpus);
-	bool is_surprise = rebooted && !expected && !n->row->replaced && !mu_node_is_of_slurm(n->row);
+	bool is_surprise = rebooted && !expected && !n->row->replaced && !mu_node_is_of_slurm(n->row) &&
+			   !mu_repair_hold(n->row);
+	bool was_powered_up = n->row->flags & (NODE_FLAG_POWERING_UP | NODE_FLAG_POWERED_DOWN);
 	registered_state(ev, n, is_surprise, invalid_reason(ev, n, r));
 	SCH_SET(n->row, replaced, false);
 	sch__power_registered(ev, n, restarted, rebooted || (restarted && r->booted));
@@ -392,6 +400,7 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 		sch__gpus_registered(ev, n, r, fault, was_faulty);
 	else if (fault)
 		drain_for_gpus_at_once(ev, n, fault);
+	sch__repair_registered(ev, n, (rebooted || (restarted && r->booted)) && !was_powered_up);
 	release_unstarted(ev, n, r);
 	sch__boots_note_rival(ev, n);
 	continue_booting_jobs(ev, n);
@@ -518,7 +527,7 @@ static int check_update(const struct sch_ev *ev, const Mu__NodeUpdate *u, enum n
 				       "NodeName line (see slurmd -C), or for a trial set SlurmdParameters=config_overrides, "
 				       "and run scontrol reconfigure",
 				       u->node[i]);
-		if (word == WORD_FUTURE && n->hold_count)
+		if (word == WORD_FUTURE && (n->hold_count || n->test.job))
 			return mu_fail(err, MU_EBUSY, "Requested nodes are busy: %s has jobs; drain it first", u->node[i]);
 		if (u->fenced && word != WORD_DOWN && n->row->base_state != NODE_DOWN)
 			return mu_fail(err, MU_EINVAL,
@@ -568,6 +577,8 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 {
 	const char *reason = u->reason && *u->reason ? u->reason : NULL;
 	uint32_t uid = u->has_reason_uid ? u->reason_uid : ev->author->uid;
+	if (word == WORD_RESUME && u->by_hand)
+		sch__repair_resumed(ev, n);
 	if (reason || word != WORD_NONE) {
 		if (sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
 			sch__suspicion_end(ev->st, n);

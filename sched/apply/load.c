@@ -272,6 +272,12 @@ static int take_holds(struct sch_state *st, struct sch_job *j, struct sch_alloc 
 	for (uint32_t i = 0; i < count; i++) {
 		if (a[i].released)
 			continue;
+		if (j->is_node_test) {
+			if (a[i].node->test.job)
+				return MU_ECORRUPT;
+			sch__hold_add(st, j, &a[i]);
+			continue;
+		}
 		/* Attempts of one job may differ in it, so the present one must be taken last. */
 		j->exclusive = a[i].parked ? a[i].parked == 2 : a[i].node->row->exclusive;
 		sch__show_drained_gpus(a[i].node);

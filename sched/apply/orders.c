@@ -7,6 +7,7 @@
 #include "proto/layout/near.h"
 #include "proto/value/handover.h"
 #include "proto/value/power.h"
+#include "proto/value/repair.h"
 #include "sched/job/shrink.h"
 #include "sched/needs/resolved.h"
 #include "sched/fault/requeue.h"
@@ -23,6 +24,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
 #include "sched/state/idle_rule.h"
+#include "sched/state/node_test.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
@@ -142,6 +144,8 @@ static Mu__AllocNode *order_alloc(const struct sch_state *st, const struct sch_j
 	SCH_SET(row, pause_end_usec, 0);
 	SCH_SET(row, idle_gpu_sec, 0);
 	add_cpu_layout(st, j, sch__node(st, row->node), row);
+	if (j->is_node_test && sch__node(st, row->node))
+		sch__test_add_gpus(sch__node(st, row->node), row, arena);
 	merge_gres(row, arena);
 	return row;
 }
@@ -407,6 +411,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	o->phase = current && sch__lives(j) ? MU__PHASE__PHASE_RUN : MU__PHASE__PHASE_END;
 	if (o->phase == MU__PHASE__PHASE_END) {
 		SCH_SET(o, end_cause, h->leaving ? END_GIVEN_BACK : end_cause(j, h->attempt == j->attempt));
+		SCH_SET(o, ends_at_once, j->is_node_test && j->end_state == JOB_PREEMPTED);
 		if (j->has_canceller)
 			SCH_SET(o, end_by_uid, j->cancelled_by);
 		if (o->end_cause == END_NODE_FAIL && h->attempt == j->attempt)
@@ -543,13 +548,23 @@ static bool wants_registration(const struct sch_state *st, const struct sch_node
 		return true;
 	if (n->row->flags & NODE_FLAG_INVALID_REG && n->row->registered_pos < st->config.row->since_pos)
 		return true; /* The new configuration may fit its hardware. */
-	return n->row->base_state == NODE_DOWN && sch__conf(st)->return_to_service > 0 && sch__reason_is_silence(n->row);
+	bool may_return = sch__conf(st)->return_to_service > 0 || mu_repair_hold(n->row);
+	return n->row->base_state == NODE_DOWN && may_return && sch__reason_is_silence(n->row);
 }
 
 /* Any other node gets no jobs and has none to lose, so its agent registers after its first health check. */
 static bool may_register_early(const struct sch_node *n)
 {
 	return n->row->base_state == NODE_IDLE && !(n->row->flags & (MU_NODE_OFF | NODE_FLAG_REBOOT_ISSUED));
+}
+
+/* Keeps the orders sorted by job. */
+static void insert_order(Mu__OrderSet *set, Mu__AttemptOrder *o)
+{
+	size_t at = set->n_attempt++;
+	for (; at > 0 && set->attempt[at - 1]->job > o->job; at--)
+		set->attempt[at] = set->attempt[at - 1];
+	set->attempt[at] = o;
 }
 
 int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *arena, Mu__OrderSet **ret)
@@ -575,6 +590,8 @@ int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *ar
 		if (h->attempt != h->job->attempt || !sch__lives(h->job) || !sch__errand_hides(st, h->job))
 			set->attempt[set->n_attempt++] = order(st, n, h, arena);
 	}
+	if (n->test.job && (!sch__lives(n->test.job) || !sch__errand_hides(st, n->test.job)))
+		insert_order(set, order(st, n, &n->test, arena));
 	sch__errand_orders(st, n, errand_order, arena, set);
 	sch__fence_orders(st, n, arena, set);
 	sch__reboot_order(st, n, set);

@@ -59,6 +59,8 @@ void sch_partial_count_usage(struct sch_state *st, uint32_t assoc, const Mu__Job
 			      .start_usec = row->start_usec,
 			      .time_limit_sec = row->time_limit_sec};
 
+	if (row->is_node_test)
+		return;
 	mu_arena_reset(arena);
 	rare.licenses = text_in(arena, row->spec ? row->spec->licenses : NULL);
 	job.qos = text_in(arena, row->qos);
@@ -93,7 +95,7 @@ void sch_partial_count_quotas(struct sch_state *st)
 		    j->assoc && j->account ? sch__assoc_at(st, j->account->text, NULL, NULL) : NULL;
 
 		j->assoc = account ? account->row->id : 0;
-		if (!j->run)
+		if (!j->run || j->is_node_test)
 			continue;
 		mu_map_put_u64(&st->living, j->id, j);
 		sch__count_under_quota(st, j);

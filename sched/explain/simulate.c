@@ -87,7 +87,7 @@ static void watch_run(struct sch_simulation *s, const struct sch_node *n, const 
 	bool current = hold->attempt == j->attempt;
 	bool first_node = current && j->run->alloc_count && j->run->alloc[0].node == n;
 
-	if (current && sch__lives(j) && !hold->leaving) {
+	if (current && sch__lives(j) && !hold->leaving && !j->is_node_test) { /* A test is in no job's way. */
 		int64_t run_sec = first_node && j->state == JOB_RUNNING ? sch__simulated_run_sec(s, j) : -1;
 
 		if (run_sec < 0)
@@ -108,7 +108,7 @@ static void watch_run(struct sch_simulation *s, const struct sch_node *n, const 
 	SCH_SET(&report, batch, first_node);
 	SCH_SET(&report, released, true);
 	mu_buf_add(reports, &report, sizeof(report));
-	if (!hold->leaving)
+	if (!hold->leaving && !j->is_node_test)
 		s->ended(s, j);
 }
 
@@ -213,6 +213,8 @@ static bool end_runs(struct sch_simulation *s)
 			watch_run(s, n, &n->hold[i], &reports);
 			watch_replica(s, n, &n->hold[i], &replica_reports);
 		}
+		if (n->test.job && !(n->row->flags & NODE_FLAG_NO_RESPOND))
+			watch_run(s, n, &n->test, &reports);
 	}
 	bool any = report_replicas(s, &replica_reports);
 

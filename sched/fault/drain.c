@@ -158,6 +158,8 @@ enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_nod
 
 static bool holds_ended_run(const struct sch_node *n)
 {
+	if (n->test.job && !sch__lives(n->test.job))
+		return true;
 	for (uint32_t i = 0; i < n->hold_count; i++) {
 		const struct sch_job *j = n->hold[i].job;
 		bool runs = j->state == JOB_RUNNING || j->state == JOB_SUSPENDED;

@@ -44,7 +44,8 @@ struct sch_end_facts sch__end_facts(const struct sch_state *st, const struct sch
 
 	return (struct sch_end_facts){
 	    .batch = spec->batch,
-	    .allowed = spec_requeues(st, spec, resumes),
+	    .allowed = spec_requeues(st, spec, resumes) && !j->is_node_test,
+	    .runs_once = j->is_node_test,
 	    .forbidden = spec->has_requeue && !spec->requeue,
 	    .has_partition = sch__first_part(st, j) != NULL,
 	    .has_retries = has_retries(st, first, spec->retries),
@@ -62,7 +63,8 @@ bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j)
 {
 	const Mu__Config *c = sch__conf(st);
 
-	if (j->spec->allows_requeue && !j->het_count && (!c->has_job_requeue || c->job_requeue))
+	if (j->spec->allows_requeue && !j->het_count && !j->is_node_test &&
+	    (!c->has_job_requeue || c->job_requeue))
 		return true;
 	return sch__end_facts(st, j).allowed;
 }

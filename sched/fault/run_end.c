@@ -57,7 +57,7 @@ struct sch_run_end sch__run_end(enum sch_end_cause cause, const struct sch_end_f
 {
 	assert(sch__end_cause_known(cause));
 	const struct row *row = &rows[cause];
-	bool requeue = requeues(row->rule, facts);
+	bool requeue = !facts->runs_once && requeues(row->rule, facts);
 	bool hold_waived = row->hold == SCH_HOLD_PROLOG && !facts->prolog_holds;
 	bool blames_node = row->blame == MU_BLAME_NODE; /* Only then may the job pass the queue. */
 

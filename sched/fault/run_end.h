@@ -35,6 +35,7 @@ struct sch_end_facts {
 	bool batch;
 	bool allowed;	    /* it may be requeued, by its options or by JobRequeue */
 	bool forbidden;	    /* it has --no-requeue */
+	bool runs_once;	    /* it is a node test */
 	bool unstarted;	    /* its script cannot have started */
 	bool has_partition; /* one of its partitions still exists */
 	bool has_retries;   /* --retries is not used up */

@@ -223,7 +223,8 @@ static enum sch_end_cause try_again_or_fail(const struct inquiry *q)
 	SCH_SET(here, launches, here->launches + 1);
 	for (size_t i = 0; i < q->outcome->trials->n_trial; i++)
 		tries += q->outcome->trials->trial[i]->launches;
-	if (!has_script || recurs || tries >= TRIES_TO_FAIL || !fits_on_untried_nodes(q))
+	if (!has_script || recurs || q->job->is_node_test || tries >= TRIES_TO_FAIL ||
+	    !fits_on_untried_nodes(q))
 		return SCH_END_LAUNCH_JOB;
 	return SCH_END_LAUNCH_RETRY;
 }

@@ -10,6 +10,7 @@
 #include "sched/job/imex.h"
 #include "sched/job/rank_order.h"
 #include "sched/state/account_quota.h"
+#include "sched/state/node_test.h"
 #include "sched/state/topology.h"
 #include "sched/job/mail.h"
 #include "sched/job/preempt.h"
@@ -178,6 +179,10 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_
 	sch__run_history_add(ev->st, j);
 	sch__job_set_state(ev, j, JOB_COMPLETING);
 	nodes_completing(ev->st, j);
+	if (j->is_node_test) {
+		sch__test_store_result(ev, j);
+		return;
+	}
 	if (!sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
 		sch__restart_weigh(ev, j);
 	if (ev->st->plans.count)
@@ -621,7 +626,8 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 		j->priority_fixed = false;
 	}
 	struct sch_run *run = fresh_run(st, j);
-	sch__order_ranks(ev, j, sch__topology(st, p), alloc, count);
+	if (!j->is_node_test) /* The node that is tested runs the script. */
+		sch__order_ranks(ev, j, sch__topology(st, p), alloc, count);
 	run->alloc = alloc;
 	run->alloc_count = run->open = count;
 	sch__imex_assign(ev, j, sch__topology(st, p));

@@ -209,6 +209,7 @@ static struct sch_job *create(struct sch_ev *ev, Mu__JobSpec *spec, const struct
 	}
 	j->who = sch__person(st, a->uid, a->gid, a->user, a->group, a->groups, a->n_groups);
 	j->state = JOB_PENDING;
+	j->is_node_test = want->is_node_test;
 	j->submit_usec = ev->now;
 	j->submit_pos = ev->at->pos;
 	j->job_key_len = (uint8_t)s->job_key.len;
@@ -666,6 +667,8 @@ static int check_suspend(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 		return sch__refuse(err, MU_EPENDING);
 	if (!sch__lives(j))
 		return sch__refuse(err, MU_EALREADYDONE);
+	if (j->is_node_test)
+		return mu_fail(err, MU_EDISABLED, "A node test is not suspended; cancel it instead");
 	if (!ev->event->job_suspend->resume)
 		return j->state == JOB_SUSPENDED ? sch__refuse(err, MU_ESUSPENDED) : 0;
 	if (j->state != JOB_SUSPENDED)

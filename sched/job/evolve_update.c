@@ -391,6 +391,8 @@ static int check_shrink(struct sch_ev *ev, const struct sch_job *j, struct chang
 	const char *nodes = c->spec.nodes_required && *c->spec.nodes_required ? c->spec.nodes_required : NULL;
 	if (!c->asked->shrink || !sch__lives(j) || (!count && !nodes))
 		return 0;
+	if (j->is_node_test)
+		return mu_fail(err, MU_EDISABLED, "A node test keeps its nodes; cancel it instead");
 	c->spec.has_nodes_min = c->spec.has_nodes_max = false;
 	c->spec.nodes_min = c->spec.nodes_max = 0;
 	c->spec.nodes_required = NULL;

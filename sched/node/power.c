@@ -5,6 +5,7 @@
 
 #include "proto/config/conf.h"
 #include "proto/value/handover.h"
+#include "proto/value/repair.h"
 #include "sched/node/power_programs.h"
 #include "sched/node/power_settings.h"
 #include "sched/node/reboot.h"
@@ -254,6 +255,8 @@ static bool is_idle_too_long(struct review *r, struct sch_node *n)
 	    n->row->last_busy_usec > n->row->power_usec ? n->row->last_busy_usec : n->row->power_usec;
 	if (n->hold_count && n->row->reason_usec > since) /* It was busy until it went down. */
 		since = n->row->reason_usec;
+	if (mu_repair_hold(n->row) && n->row->repair->phase != MU_PHASE(GIVEN_UP))
+		return false;
 	if (n == r->needed || mu_node_is_of_slurm(n->row) || !has_passed(r, n, since, SCH_SUSPEND_TIME))
 		return false;
 	if (n->row->flags & s->excluded_flags & ~(uint32_t)(NODE_FLAG_CLOUD | NODE_FLAG_DRAIN) ||
@@ -362,7 +365,7 @@ void sch__power_job_started(struct sch_ev *ev, struct sch_job *j, const struct s
 {
 	struct sch_state *st = ev->st;
 
-	if (!sch__since(st, SCH_LEVEL_POWER) || st->imagined)
+	if (!sch__since(st, SCH_LEVEL_POWER) || st->imagined || j->is_node_test)
 		return;
 	bool down_after = sch__power_saves(st) && sch__power_down_on_idle(p);
 	bool reboot = *mu_conf_RebootProgram(sch__conf(st)) && sch__spec_open(j->spec, ev->arena)->reboot;
@@ -384,6 +387,8 @@ bool sch__power_job_can_begin(const struct sch_state *st, const struct sch_job *
 		const struct sch_node *n = j->run->alloc[i].node;
 
 		if (n && (n->row->flags & MU_NODE_OFF || n->row->power_marks & MU_POWER_JOB_REBOOT))
+			return false;
+		if (n && n->test.job && n->test.job != j) /* It is yielding. */
 			return false;
 	}
 	return true;

@@ -157,7 +157,7 @@ static int check_unused(const struct sch_state *st, const struct sch_node *n, st
 		return mu_fail(
 		    err, MU_EINVAL,
 		    "Node %s is not dynamic; remove it from slurm.conf and run scontrol reconfigure", name);
-	if (n->hold_count)
+	if (n->hold_count || n->test.job)
 		return mu_fail(err, MU_EBUSY,
 			       "Requested nodes are busy: %s has jobs; drain it, or if it is off, set it "
 			       "down and fenced",

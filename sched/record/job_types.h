@@ -262,6 +262,7 @@ struct sch_job {
 	bool depend_any : 1;	/* one dependency is enough */
 	bool plan_claim : 1;	/* jobs give way to its plan: nobody may push it */
 	bool special_exit : 1;
+	bool is_node_test : 1;	    /* see sched/state/node_test.h */
 	bool is_array_retry : 1;    /* it is counted in its array's retries */
 	unsigned borrow_choice : 2; /* enum sch_borrow_choice */
 	bool
@@ -332,6 +333,7 @@ struct sch_want {
 	bool tasks_follow_nodes; /* as in JobSpec */
 	uint32_t nodes_estimate; /* as in JobRow */
 	uint32_t tasks;		 /* of an array; else 1 */
+	bool is_node_test;
 	bool replaces; /* it takes the place of a pending job, so limits on their number do not apply */
 };
 

@@ -96,6 +96,7 @@ struct sch_node {
 	struct sch_room room;
 	struct sch_hold *hold; /* by job, attempt */
 	uint32_t hold_count, hold_cap;
+	struct sch_hold test; /* its job may be NULL; see sched/state/node_test.h */
 	struct sch_class *class;
 	uint32_t
 	    inventory_level; /* at which its inventory was last made from its configuration; 0: unknown */

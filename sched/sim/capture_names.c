@@ -91,6 +91,7 @@ static const struct {
     {"GpuDrain", "uid", NUMBER},
     {"AccessRow", "uid", NUMBER},
     {"NodeTrial", "node", NODE},
+    {"NodeRepair", "reason", PATH},
     {"GresGot", "name", WORD},
     {"GresGot", "type", WORD},
     {"AllocNode", "node", NODE},

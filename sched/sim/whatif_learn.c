@@ -191,7 +191,7 @@ static void seed(struct sch_whatif *w, const struct sch_state *st)
 	w->seeded = true;
 	for (const struct sch_job *j = sch__job_from(st, 0, &id); j;
 	     j = sch__job_from(st, id + 1, &id))
-		if (j->run && j->run->alloc_count &&
+		if (j->run && j->run->alloc_count && !j->is_node_test &&
 		    (j->state == JOB_RUNNING || j->state == JOB_SUSPENDED || j->state == JOB_COMPLETING)) {
 			attempt_began(w, j);
 			whatif__attempt(whatif__tale(w, j, false), j->attempt)->told = WHATIF_SAME;

@@ -425,7 +425,7 @@ void whatif__first_sight(struct sch_whatif *w, const struct sch_job *j)
 		wait_or_not(w, whatif__whole(w, j, false), j->array->waiting && hopes(j), false);
 		wait_or_not(w, whatif__whole(w, j, false), j->array->waiting && hopes(j), true);
 	}
-	if (j->tasks)
+	if (j->tasks || j->is_node_test)
 		return;
 	struct whatif_tale *t = whatif__tale(w, j, false);
 	if (j->state == JOB_RUNNING || j->state == JOB_SUSPENDED) {
@@ -451,7 +451,7 @@ void whatif__under_way(struct sch_whatif *w)
 	uint64_t id = 0;
 	for (const struct sch_job *j = sch__job_from(w->b, 0, &id); j;
 	     j = sch__job_from(w->b, id + 1, &id)) {
-		struct whatif_tale *t = j->tasks || (j->state != JOB_RUNNING && j->state != JOB_SUSPENDED)
+		struct whatif_tale *t = j->tasks || j->is_node_test || (j->state != JOB_RUNNING && j->state != JOB_SUSPENDED)
 					    ? NULL
 					    : whatif__tale(w, j, true);
 		struct whatif_attempt *of = t ? whatif__attempt(t, real_attempt(t, j, j->attempt)) : NULL;
@@ -474,6 +474,8 @@ void whatif__observe(struct sch_whatif *w, bool other)
 		if (c->key.kind != SCH_ROW_JOB || c->gone)
 			continue;
 		const struct sch_job *j = sch__job(st, mu_get_be32(c->key.bytes));
+		if (j && j->is_node_test)
+			continue;
 		if (j && j->array)
 			wait_or_not(w, whatif__whole(w, j, other), j->array->waiting && hopes(j), other);
 		if (j && !j->tasks)

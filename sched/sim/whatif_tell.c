@@ -30,6 +30,11 @@ static bool job_of(const struct sch_whatif *w, uint32_t real, uint32_t *ret_id, 
 {
 	const struct sch_job *j = sch__array(w->a, real) ? NULL : sch__job(w->a, real);
 	*ret_array = 0;
+	if (j && j->is_node_test) { /* The other history has only those that began before the change. */
+		const struct sch_job *same = sch__job(w->b, real);
+		*ret_id = real;
+		return same && same->is_node_test;
+	}
 	if (!j || !j->array || j->tasks) {
 		*ret_id = whatif__family_of(w, real);
 		return *ret_id != 0;
@@ -334,6 +339,20 @@ static bool translate_reservation(struct translation *t, Mu__Event *e)
 		there = there && !names_dropped(t->w, t->real->text);
 	t->w->f.dropped += !there;
 	return there;
+}
+
+/* Tests change no decision. So the other history runs none, and its nodes leave and return as the real ones did. */
+static bool translate_repairs(struct translation *t, Mu__Event *e)
+{
+	for (size_t i = 0; i < e->repairs_decided->n_step; i++) {
+		Mu__RepairStep *step = e->repairs_decided->step[i];
+		const struct sch_node *real = sch__node(t->w->a, step->node);
+
+		step->has_serial = false;
+		step->test = NULL;
+		step->next = real && real->row->repair && real->row->repair->since_pos == t->pos ? real->row->repair : NULL;
+	}
+	return t->changed = true;
 }
 
 static bool translate_nothing(struct translation *t, Mu__Event *e)

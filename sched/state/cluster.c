@@ -4,6 +4,7 @@
 #include "proto/base/min_max.h"
 #include "proto/config/conf_fields.h"
 #include "proto/value/handover.h"
+#include "proto/value/repair.h"
 #include "sched/gres/gpu_index.h"
 #include "sched/record/state.h"
 
@@ -114,7 +115,8 @@ void sch__node_index(struct sch_state *st, struct sch_node *n)
 	if (n->class)
 		sch__hide_drained_gpus(&n->room, n);
 	n->usable = n->row->base_state == NODE_IDLE && !(n->row->flags & bad) && n->row->cpus > 0 &&
-		    !n->row->health_checking && !sch__gpu_hold(n->row) && !mu_node_is_of_slurm(n->row);
+		    !n->row->health_checking && !sch__gpu_hold(n->row) && !mu_repair_hold(n->row) &&
+		    !mu_node_is_of_slurm(n->row);
 	if (n->usable)
 		mu_bits_set(&st->usable, n->rank);
 	else

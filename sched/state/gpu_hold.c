@@ -3,6 +3,7 @@
 
 #include "proto/value/handover.h"
 #include "proto/value/power.h"
+#include "proto/value/repair.h"
 #include "sched/state/conditions.h"
 
 bool sch__gpu_fault_lasts(const Mu__NodeRow *row)
@@ -34,6 +35,10 @@ void sch__gpu_hold_show(Mu__NodeRow *copy, struct mu_arena *arena)
 		hold = mu_arena_printf(arena, "outage at switch %s: %s", copy->common_switch, hold);
 	else if (hold && copy->fabric_outage)
 		hold = mu_arena_printf(arena, "outage of the fabric: %s", hold);
+	if (mu_repair_hold(copy) && (!hold || copy->repair->phase != MU_PHASE(WAITING))) {
+		hold = mu_repair_hold(copy);
+		since_usec = copy->repair->since_usec;
+	}
 	if (copy->base_state == NODE_DOWN)
 		hold = NULL;
 	if (mu_node_is_of_slurm(copy)) {

@@ -13,7 +13,7 @@ const char *sch__gpu_hold(const Mu__NodeRow *row);
  * If the fault that awaits its review is that of a link, the question is about its links. */
 bool sch__gpu_fault_lasts(const Mu__NodeRow *row);
 
-/* Makes COPY, a shallow copy of a node's row, look drained if it is held, or if Slurm manages it. */
+/* Makes COPY, a shallow copy of a node's row, look drained if it is held, also for a test or repair, or if Slurm manages it. */
 void sch__gpu_hold_show(Mu__NodeRow *copy, struct mu_arena *arena);
 /* Undoes that in a row that has been unpacked. */
 void sch__gpu_hold_hide(Mu__NodeRow *row);

@@ -108,7 +108,7 @@ Mu__IdleGpuOrder *sch__idle_gpu_order(const struct sch_state *st, const struct s
 
 	SCH_SET(&order, idle_sec, sch__idle_gpu_time_sec(st, j));
 	SCH_SET(&order, reported_sec, a->idle_gpu_sec);
-	if (!order.idle_sec && !order.reported_sec)
+	if ((!order.idle_sec && !order.reported_sec) || j->is_node_test)
 		return NULL;
 	uint32_t warning_sec = parse_sec(setting(st, MU_KEY_MusterIdleGpuWarning));
 

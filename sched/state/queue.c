@@ -159,6 +159,8 @@ uint32_t sch__over_time_sec(const struct sch_state *st, const struct sch_job *j)
 static int64_t due_moment(const struct sch_state *st, const struct sch_job *j)
 {
 	const Mu__Config *c = sch__conf(st);
+	if (j->is_node_test) /* The leader's review of its node ends it. */
+		return 0;
 	if (j->state == JOB_SUSPENDED) /* Its time limit stands still. */
 		return j->run->resv_end_usec;
 	if (j->state == JOB_RUNNING) {
@@ -229,6 +231,8 @@ void sch__count_under_quota(struct sch_state *st, struct sch_job *j)
 void sch__due_clear(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[12];
+	if (j->is_node_test)
+		return;
 	if (j->due_key > 0) {
 		sch__pair_key(key, j->due_key, j->id);
 		mu_map_del(&st->due, key, sizeof(key));
@@ -256,6 +260,8 @@ void sch__due_clear(struct sch_state *st, struct sch_job *j)
 void sch__due_set(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[12];
+	if (j->is_node_test)
+		return;
 	int64_t moment = due_moment(st, j);
 	if (moment > 0) {
 		j->due_key = moment;
@@ -446,6 +452,8 @@ void sch__jobs_make_room(struct sch_ev *ev)
 
 void sch__job_count(struct sch_state *st, const struct sch_job *j, int sign)
 {
+	if (j->is_node_test)
+		return;
 	sch__resv_count(st, j, sign);
 	sch__lic_count(st, j, sign);
 	uint32_t *counter = j->state == JOB_PENDING	 ? &st->pending

@@ -353,6 +353,11 @@ bool sch__is_overlapped(const struct sch_alloc *a)
 void sch__hold_add(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 {
 	struct sch_node *n = a->node;
+	if (j->is_node_test) {
+		n->test = (struct sch_hold){.job = j, .attempt = a->attempt};
+		sch__imex_count(st, j->run->imex_channel, 1);
+		return;
+	}
 	if (n->hold_count == n->hold_cap) {
 		uint32_t cap = n->hold_cap ? 2 * n->hold_cap : 4;
 		n->hold = sch__grow(st, n->hold, n->hold_cap * sizeof(n->hold[0]), cap * sizeof(n->hold[0]));
@@ -376,10 +381,27 @@ void sch__hold_add(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 	sch__node_index(st, n);
 }
 
+/* The node has not been busy, so its idle time goes on. */
+static void test_hold_end(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
+{
+	struct sch_node *n = a->node;
+	n->test = (struct sch_hold){0};
+	sch__imex_count(st, j->run->imex_channel, -1);
+	sch__run_phase_forget(n, j->id, a->attempt);
+	a->released = true;
+	a->node = NULL;
+	sch__touch(st, &n->rec);
+	sch__touch(st, &j->rec);
+}
+
 void sch__hold_end(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 {
 	struct sch_node *n = a->node;
 	uint32_t i = 0;
+	if (j->is_node_test) {
+		test_hold_end(st, j, a);
+		return;
+	}
 	while (i < n->hold_count && !(n->hold[i].job == j && n->hold[i].attempt == a->attempt))
 		i++;
 	assert(i < n->hold_count);

@@ -201,6 +201,7 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	SCH_SET(row, plan_start_usec, j->plan_start_usec);
 	SCH_SET(row, plan_claim, j->plan_claim);
 	SCH_SET(row, special_exit, j->special_exit);
+	row->has_is_node_test = row->is_node_test = j->is_node_test;
 	SCH_SET(row, errands, j->errands);
 	row->errand_node = (char *)sch__text(sch__rare(j)->errand_node);
 	row->depend_state = sch__rare(j)->depend;
@@ -536,6 +537,7 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	sch__plan_set_detail(st, j, row->plan_detail);
 	j->plan_claim = row->plan_claim;
 	j->special_exit = row->special_exit;
+	j->is_node_test = row->is_node_test;
 	j->errands = row->errands;
 	sch__job_set_errand_node(st, j, row->errand_node);
 	j->cancelled_by = row->cancelled_by;

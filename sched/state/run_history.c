@@ -51,7 +51,8 @@ void sch__run_history_add(struct sch_state *st, const struct sch_job *job)
 	bool is_cut_short =
 	    job->requeue_after || job->end_state == JOB_PREEMPTED || job->end_state == JOB_NODE_FAIL;
 
-	if (!st->accounts.policy.responsive || !sch__since(st, SCH_LEVEL_RUN_HISTORY) || is_cut_short)
+	if (!st->accounts.policy.responsive || !sch__since(st, SCH_LEVEL_RUN_HISTORY) || is_cut_short ||
+	    job->is_node_test)
 		return;
 	const Mu__RunHistoryRow *row = sch__numbered_row(st, SCH_ROW_RUN_HISTORY, job->who->uid);
 	int64_t sec = (job->end_usec - sch__run_since(job)) / SCH_USEC;

@@ -175,6 +175,8 @@ void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign)
 	bool has_started = sch__lives(j) || j->state == JOB_COMPLETING;
 	struct sch_submit_group one;
 
+	if (j->is_node_test)
+		return;
 	sch__submit_group_of(j, &one);
 	if (has_started && sch__since(st, SCH_LEVEL_SUBMIT_COUNTS)) {
 		one.part[0] = sch__text(j->partition);
@@ -388,7 +390,7 @@ void sch__count_span(struct sch_state *st, const struct sch_job *j, int64_t from
 	struct sch_spot v[SCH_SPOTS];
 	struct sch_demand d;
 
-	if (from_usec / SCH_USEC >= to_usec / SCH_USEC || !sch__since(st, SCH_LEVEL_USAGE_FOLLOWS_RECORD))
+	if (from_usec / SCH_USEC >= to_usec / SCH_USEC || !sch__since(st, SCH_LEVEL_USAGE_FOLLOWS_RECORD) || j->is_node_test)
 		return;
 	sch__demand_know(st, j);
 	sch__demand_running(st, j, &d);

@@ -79,7 +79,8 @@ void sch__user_load_update(struct sch_state *st, struct sch_job *job)
 {
 	struct sch_job_load before = job->load;
 	bool running = job->state == JOB_RUNNING, pending = job->state == JOB_PENDING && job->priority;
-	bool counts = !job->rec.gone && !sch__rare(job)->service && (running || pending);
+	bool counts =
+	    !job->rec.gone && !sch__rare(job)->service && !job->is_node_test && (running || pending);
 
 	job->load = counts ? load_of(job, running) : (struct sch_job_load){0};
 	count(st, job->who->uid, &job->load, 1);

@@ -41,6 +41,7 @@ LAYERS = {
     "sched/fault/released": "proto/* sched sched/record sched/state sched/node sched/select sched/fault",
     "sched/job": "proto/* sched/*",
     "sched/released": "proto/* sched/*",
+    "sched/repair": "proto/* sched sched/record sched/state sched/node sched/fault sched/job",
     "sched/apply": "proto/* sched/*",
     "sched/service": "proto/* sched sched/record sched/state sched/job",
     "sched/backfill": "proto/* sched/*",

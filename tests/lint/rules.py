@@ -39,6 +39,7 @@ RAISES_VERSION = {
     "log/ctld/policy/level_hold": "holds it",
     "log/previous/ctld/window": "accepts requests without TLS until it has risen",
     "log/ctld/watch/replica_nodes:may_log": "keeps its event out of the log until every voter knows it",
+    "log/ctld/site/repairs:may_propose": "does the same",
     "log/ctld/watch/history_servers": "finds the history servers that could not follow",
     "log/ctld/runtime/own_config:ctl_own_config_offer": "waits until the leader has raised that of old data",
     "cli/adopt": "waits for the rise",

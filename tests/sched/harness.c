@@ -181,7 +181,7 @@ static int add_job(void *arg, const struct sch_key *key, const uint8_t *row, siz
 			h_fail(u->h, "job %u runs without its CPUs", j->id);
 	if ((j->state == JOB_RUNNING || j->state == JOB_SUSPENDED) && !j->n_alloc)
 		h_fail(u->h, "job %u runs nowhere", j->id);
-	for (size_t i = 0; i < j->n_alloc; i++)
+	for (size_t i = 0; i < j->n_alloc && !j->is_node_test; i++) /* Its nodes stay free for any job. */
 		use_alloc(u, j->alloc[i], j->id);
 	for (size_t i = 0; i < j->n_left; i++)
 		use_alloc(u, j->left[i], j->id);

@@ -97,7 +97,8 @@ int ctl_propose_blob(struct ctl *c, struct mu_view blob, struct ctl_req *req)
 	}
 	offset = b->bytes.len;
 	mu_buf_add(&b->bytes, blob.data, blob.len);
-	ctl_pacing_add_bytes(req, blob.len);
+	if (req)
+		ctl_pacing_add_bytes(req, blob.len);
 	add_part(b, LOG_PART_BLOB, offset, NULL);
 	return 0;
 }

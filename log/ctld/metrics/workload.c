@@ -12,6 +12,7 @@
 #include "proto/value/handover.h"
 #include "proto/value/power.h"
 #include "proto/value/quota_use.h"
+#include "proto/value/repair.h"
 #include "proto/value/service.h"
 #include "proto/value/states.h"
 
@@ -339,6 +340,8 @@ static const char *drain_kind(const Mu__NodeRow *n)
 		return "invalid";
 	if (mu_node_has_link_fault(n))
 		return "link";
+	if (mu_repair_hold(n) && n->gpu_hold_bytes && !n->gpu_wait && !n->gpu_fault)
+		return "repair";
 	if (has_gpu_fault(n))
 		return "gpu";
 	if (n->resting)

@@ -9,6 +9,7 @@
 #include "log/os/diag.h"
 #include "proto/base/credential.h"
 #include "proto/config/conf.h"
+#include "proto/config/extra_keys.h"
 
 /* The settings of the active configuration that make a controller run a program or write a file. A controller takes
  * all its other paths from its own file. */
@@ -18,6 +19,7 @@ static const struct {
 } host_settings[] = {
     {.key = MU_KEY_JobCompType},
     {.key = MU_KEY_JobSubmitPlugins},
+    {.key = MU_KEY_MusterNodeRepair},
     {.key = MU_KEY_RebootProgram},
     {.key = MU_KEY_ResumeFailProgram},
     {.key = MU_KEY_ResumeProgram},
@@ -40,7 +42,7 @@ static const char *host_setting(const Mu__Config *config, size_t row, struct mu_
 {
 	enum mu_conf_key key = host_settings[row].key;
 	enum mu_conf_word word = host_settings[row].word;
-	const char *value = mu_conf_text(config, key);
+	const char *extra = mu_conf_extra(config, key), *value = extra ? extra : mu_conf_text(config, key);
 
 	if (key == MU_KEY_SlurmctldParameters)
 		value = mu_conf_word_given(config, word) ? mu_conf_words[word].name : "";

@@ -24,7 +24,8 @@ enum ctl_program_kind {
 	CTL_PROGRAM_COMPLETION, /* FIRST and LAST are the position and the key of the job's record */
 	CTL_PROGRAM_RESUME,	/* these three: for the nodes that were marked in (FIRST, LAST] */
 	CTL_PROGRAM_SUSPEND,
-	CTL_PROGRAM_RESUME_FAIL
+	CTL_PROGRAM_RESUME_FAIL,
+	CTL_PROGRAM_REPAIR /* FIRST is NodeRepair.since_pos, and LAST a hash of the node's name */
 };
 
 struct ctl_program_key {

@@ -10,6 +10,7 @@
 #include "proto/value/states.h"
 #include "tests/sched/runner/faults.h"
 #include "tests/sched/runner/labels.h"
+#include "tests/sched/runner/repair_words.h"
 #include "tests/site/checks/check.h"
 
 #define SECOND INT64_C(1000000)
@@ -79,6 +80,16 @@ static void mark_stale(const struct agents *all, const char *name)
 		agent->stale = true;
 }
 
+static void show_end(const struct story *s, const struct sch_job *job)
+{
+	if (s->shows_ends && job && job->run && mu_job_state_ended(job->state))
+		printf("ended %u %s %s %s %lld %lld %lld\n", job->id, job->is_node_test ? "test" : "job",
+		       job->state == JOB_COMPLETED ? "completed" : "other", sch__text(job->run->node_list),
+		       (long long)((job->submit_usec - s->start_usec) / SECOND),
+		       (long long)((job->start_usec - s->start_usec) / SECOND),
+		       (long long)((job->end_usec - s->start_usec) / SECOND));
+}
+
 void agents_note_changes(struct story *s)
 {
 	struct agents *all = s->agents;
@@ -97,6 +108,7 @@ void agents_note_changes(struct story *s)
 			for (size_t k = 0; k < count; k++)
 				mark_stale(all, all->names[k]);
 			mark_stale(all, sch_errand_node(s->h.st, job));
+			show_end(s, sch__job(s->h.st, job));
 		}
 	}
 }
@@ -235,10 +247,28 @@ static Mu__Event *replica_report(struct story *s, const struct agent *agent, con
 	return event;
 }
 
+static bool is_test(const struct story *s, const Mu__AttemptOrder *order)
+{
+	return sch__job(s->h.st, order->job)->is_node_test;
+}
+
+/* When the node has cleaned up after a run that it is ordered to end. */
+static int64_t end_of_cleanup(const struct story *s, const struct agent *agent, const Mu__AttemptOrder *order)
+{
+	if (!is_test(s, order))
+		return 0;
+	return sch__job(s->h.st, order->job)->end_usec + repairs_test_on(s, agent->name).cleanup_sec * SECOND;
+}
+
 static struct job_script script_of(const struct story *s, const Mu__AttemptOrder *order)
 {
 	const struct job_script *script = labels_script(s, order->array_job ? order->array_job : order->job);
 
+	if (is_test(s, order)) {
+		struct node_test test = repairs_test_on(s, order->alloc[0]->node);
+
+		return (struct job_script){.run_sec = test.run_sec, .exit_code = test.exit_code};
+	}
 	if (order->is_replica && !s->agents->to_limits)
 		return (struct job_script){.run_sec = server_of(s, order).fail_sec, .exit_code = 1};
 	if (s->agents->to_limits)
@@ -270,6 +300,8 @@ static Mu__Event *end_report(struct story *s, const struct agent *agent, const M
 	bool fails = !ordered && !holds(agent, order) && faults_launch(s, agent->name, order, &failed);
 
 	if (!ordered && !fails && end_of_run(s, order) > s->h.now_usec)
+		return NULL;
+	if (ordered && end_of_cleanup(s, agent, order) > s->h.now_usec)
 		return NULL;
 	Mu__Event *event = agent_event(s, agent, MU__EVENT__KIND_ATTEMPT_ENDED);
 	Mu__AttemptEnded *report = event->attempt_ended = mu_arena_dup(&s->arena, &failed, sizeof failed);
@@ -348,8 +380,15 @@ static bool follow_orders(struct story *s, struct agent *agent)
 		struct held_run run = {order->job, order->attempt};
 		Mu__Event *report = end_report(s, agent, order);
 
+		for (size_t k = 0; k < orders->n_attempt && is_test(s, order); k++)
+			if (k != i && orders->attempt[k]->phase == MU__PHASE__PHASE_RUN)
+				(void)wrong(s, "job %u runs beside a test on %s", orders->attempt[k]->job,
+					    agent->name);
 		if (report) {
 			reports[count++] = report;
+		} else if (order->phase == MU__PHASE__PHASE_END) {
+			agent->next_end_usec = MIN(agent->next_end_usec, end_of_cleanup(s, agent, order));
+			mu_buf_add(&held, &run, sizeof run);
 		} else {
 			agent->next_end_usec = MIN(agent->next_end_usec, end_of_run(s, order));
 			mu_buf_add(&held, &run, sizeof run);
@@ -454,6 +493,8 @@ static bool come_to_rest(struct story *s)
 					return false;
 		while (!s->h.failure[0] && s->h.count - first <= ENTRIES_AT_ONCE_MAX && h_decide(&s->h))
 			continue;
+		if (!repairs_review(s))
+			return false;
 		if (sch_work_count(s->h.st) && !log_tick(s)) /* Ticks continue work that goes on in slices. */
 			return false;
 		if (s->h.count - first > ENTRIES_AT_ONCE_MAX)
@@ -467,6 +508,7 @@ static int64_t next_moment(const struct story *s)
 {
 	int64_t tick_usec = sch_due_usec(s->h.st), next_usec = s->agents->heartbeat_usec;
 
+	next_usec = MIN(next_usec, repairs_next_review_usec(s));
 	if (tick_usec)
 		next_usec = MIN(next_usec, tick_usec);
 	for (uint32_t i = 0; i < s->agents->count; i++) {

@@ -49,7 +49,8 @@ static bool is_in_use(const struct story *s, const char *node)
 	uint64_t id = 0;
 
 	while (sch__job_from(s->h.st, id + 1, &id))
-		if (holds_node(sch_job(s->h.st, (uint32_t)id), node))
+		if (!sch_job(s->h.st, (uint32_t)id)->is_node_test &&
+		    holds_node(sch_job(s->h.st, (uint32_t)id), node))
 			return true;
 	return false;
 }

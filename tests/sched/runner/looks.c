@@ -4,6 +4,7 @@
 
 #include "proto/value/array.h"
 #include "proto/value/power.h"
+#include "proto/value/repair.h"
 #include "proto/value/service.h"
 #include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
@@ -224,6 +225,9 @@ static const char *node_value(struct story *s, const Mu__NodeRow *n, const char 
 	} v[] = {{"state", state},
 		 {"reason", n->reason ? n->reason : "none"},
 		 {"suspect", n->suspect_until_usec ? "yes" : "no"},
+		 {"phase", mu_repair_phase_name(mu_repair_of(n)->phase)},
+		 {"tries", mu_arena_printf(&s->arena, "%u", mu_repair_of(n)->tries)},
+		 {"test", mu_arena_printf(&s->arena, "%u", mu_repair_of(n)->job)},
 		 {"refusal", n->refusal ? n->refusal : "none"},
 		 {"addr", n->addr ? n->addr : "none"},
 		 {"reboots", n->power_marks & MU_POWER_AGENT_REBOOTS ? "yes" : "no"},
@@ -635,6 +639,8 @@ static bool show_answer(struct story *s, uint32_t id)
 
 bool act_show(struct story *s, char **word)
 {
+	if (word[0] && strcmp(word[0], "ends") == 0)
+		return s->shows_ends = true;
 	if (s->show && word[0] && strcmp(word[0], "live") == 0) {
 		sch_rows(s->h.st, SCH_ROW_JOB, show_live_job, s);
 		puts(".");

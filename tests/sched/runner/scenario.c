@@ -50,6 +50,7 @@
 #include "tests/sched/runner/failure_words.h"
 #include "tests/sched/runner/labels.h"
 #include "tests/sched/runner/recurring_words.h"
+#include "tests/sched/runner/repair_words.h"
 #include "tests/sched/runner/replica_words.h"
 #include "tests/sched/runner/story.h"
 #include "tests/site/checks/check.h"
@@ -981,6 +982,9 @@ static const struct {
     {"dynamic", act_dynamic, false},
     {"delivered", act_delivered, false},
     {"power", act_power, false},
+    {"nodetest", act_nodetest, false},
+    {"repair", act_repair, false},
+    {"review", act_review, false},
     {"event", act_event, false},
     {"elapse", act_elapse, false},
     {"answers", act_answers, false},

@@ -24,6 +24,8 @@ struct story {
 	struct labels *labels;	/* these three are NULL until a line needs them */
 	struct agents *agents;
 	struct checks *checks;
+	struct node_test *node_tests; /* by the number of the node; may be NULL */
+	bool shows_ends;
 	uint32_t tested_job; /* these two: the last answer to would=-1, for `answers` */
 	int64_t tested_usec;
 };

@@ -24,6 +24,7 @@ const TITLES = new Map(Object.entries({
   result_reported: "srun or salloc reported a result",
   service_request: "Service woken or rolled back",
   previous_protocol_set: "The end of connections without TLS was set",
+  repairs_decided: "Nodes tested or repaired",
   replicas_silent: "Replicas on silent nodes withdrawn",
 }));
 

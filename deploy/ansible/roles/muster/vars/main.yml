@@ -14,11 +14,11 @@ muster__ports: "{{ muster_config | regex_findall('(?im)^ *SlurmctldPort *= *([0-
 # because it may hold a secret.
 muster__login_keys: [SrunProlog, SrunEpilog]
 muster__node_keys: [Prolog, Epilog, TaskProlog, TaskEpilog, PrologSlurmctld, EpilogSlurmctld, HealthCheckProgram, UnkillableStepProgram,
-                    FenceProgram, RebootProgram, MailProg]
+                    FenceProgram, RebootProgram, MailProg, MusterNodeTest]
 # The keys whose programs run as the job's user, and those whose programs may run as SlurmUser. The other programs run as root.
 muster__user_keys: "{{ muster__login_keys + ['TaskProlog', 'TaskEpilog'] }}"
 muster__slurm_keys: [PrologSlurmctld, EpilogSlurmctld, RebootProgram, SuspendProgram, ResumeProgram, ResumeFailProgram, ResvProlog,
-                     ResvEpilog, JobCompLoc, MailProg]
+                     ResvEpilog, JobCompLoc, MailProg, MusterNodeRepair]
 # The files that commands read, or that all hosts fetch, and the lines that name further such files.
 muster__public_files: [slurm.conf, cgroup.conf, cli_filter.lua, gres.conf, job_container.conf, oci.conf, plugstack.conf,
                        topology.conf, topology.yaml]

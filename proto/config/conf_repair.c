@@ -1,0 +1,22 @@
+/* proto/config/conf_repair.c: see conf_repair.h. */
+#include "proto/config/conf_repair.h"
+
+#include "proto/config/repair_settings.h"
+
+int conf__check_repair(struct conf *c)
+{
+	struct mu_repair_settings settings = mu_repair_settings(c->config);
+
+	if (settings.test && *settings.test != '/')
+		return conf__fail(c, MU_EINVAL,
+				  "MusterNodeTest=%s: give the absolute path of a script on the nodes",
+				  settings.test);
+	if (settings.program && *settings.program != '/')
+		return conf__fail(c, MU_EINVAL,
+				  "MusterNodeRepair=%s: give the word reboot, or the absolute path of a "
+				  "program on the controllers",
+				  settings.program);
+	if (settings.reboots && !*mu_conf_RebootProgram(c->config))
+		return conf__fail(c, MU_EINVAL, "MusterNodeRepair=reboot: set RebootProgram too");
+	return 0;
+}

@@ -1,0 +1,16 @@
+/* sched/repair/record.h: stores the moves of a node's tests and repairs (proto/value/repair_moves.def).
+ *
+ * Most come from the leader's RepairsDecided. A fault, a boot and an operator's resume move the node within their own event,
+ * so that no job starts on it in between. */
+#ifndef SCHED_REPAIR_RECORD_H
+#define SCHED_REPAIR_RECORD_H
+
+#include "sched/record/state.h"
+
+/* N has registered. HAS_REBOOTED: with a new boot, and not for a job or by power saving. */
+void sch__repair_registered(struct sch_ev *ev, struct sch_node *n, bool has_rebooted);
+
+/* Call this before an operator's resume is applied to N. */
+void sch__repair_resumed(struct sch_ev *ev, struct sch_node *n);
+
+#endif

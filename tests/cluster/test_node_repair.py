@@ -1,0 +1,200 @@
+"""MusterNodeTest and MusterNodeRepair: a node leaves service, is repaired and tested, and returns with no command typed."""
+import os
+import pathlib
+import shutil
+
+from harness import TOP, USER, check, equal, local, test, wait_until
+from test_gpus import cluster, shown
+from test_training import STEPS, Training, causes, start_cluster, submit, weights
+
+# Each program logs its call, and waits while its gate file exists. The test fails while the file bad.NODE exists.
+TEST = """#!/bin/sh
+PATH={path}
+echo "test $MUSTER_TEST_NODE $MUSTER_TEST_PARTNER" >>{home}/calls
+echo "$SLURM_JOB_NODELIST $CUDA_VISIBLE_DEVICES $MUSTER_TEST_REASON"
+trap '' TERM
+while [ -e {home}/gate.test ]; do sleep 0.1; done
+[ ! -e {home}/bad.$MUSTER_TEST_NODE ] || {{ scontrol update jobid=$SLURM_JOB_ID AdminComment="too slow"; exit 3; }}
+srun --ntasks-per-node=1 true
+"""
+REPAIR = """#!/bin/sh
+echo "repair $1 $MUSTER_REPAIR_TRY" >>{home}/calls
+while [ -e {home}/gate.repair ]; do sleep 0.1; done
+rm -f {home}/bad.$1
+[ ! -d {dir}/sys ] || echo '4: ACTIVE' >{dir}/sys/$1/class/infiniband/mlx5_0/ports/1/state
+"""
+
+
+class Site:
+    def __init__(self, c):
+        self.c, self.home = c, pathlib.Path(c.home)
+        self.test = c.script(TEST.format(home=c.home, path=local.environment(c.c)["PATH"]), "test")
+        self.repair = c.script(REPAIR.format(home=c.home, dir=c.dir), "repair")
+        local.write(c.home + "/calls", "")
+
+    def configure(self, **settings):
+        conf = pathlib.Path(self.c.dir, "muster.conf")
+        kept = [line for line in conf.read_text().splitlines() if line.split("=")[0] not in settings]
+        conf.write_text("\n".join(kept + [f"{key}={value}" for key, value in settings.items() if value is not None]) + "\n")
+        return self.c.run("scontrol", "reconfigure")
+
+    def calls(self):
+        return [line.strip() for line in self.c.read("calls").splitlines()]
+
+    def wait_phase(self, node, phase, seconds=60):
+        wait_until(f"the phase {phase} of {node}", seconds, lambda: shown(self.c, "node", node).get("RepairPhase") == phase, 0.2)
+
+    def reason(self, node):
+        return self.c.run("sinfo", "-h", "-R", "-n", node, "-o", "%E").ok().out.strip()
+
+    def wait_doctor(self, text):
+        wait_until("muster doctor to report " + text, 30, lambda: text in self.c.run("muster", "doctor").out, 0.5)
+
+    def fail_over(self):
+        old = self.c.leader()
+        self.c.kill(old)
+        self.c.leader(60, [name for name in self.c.controllers() if name != old])
+        self.c.start(old)
+        self.c.check_equal(60)
+
+
+def set_port(c, node, state):
+    local.write(f"{c.dir}/sys/{node}/class/infiniband/mlx5_0/ports/1/state", state + "\n")
+
+
+def follow_loop(s, node):
+    """Kills the leader in each phase. Both gates must be closed."""
+    s.wait_phase(node, "Repairing", 120)
+    wait_until("the repair", 30, lambda: f"repair {node} 1" in s.calls())
+    s.fail_over()
+    check(s.reason(node).endswith("repair 1 of 3"), "sinfo -R says %r", s.reason(node))
+    (s.home / "gate.repair").unlink()
+    s.wait_phase(node, "Recovering")
+    s.fail_over()
+    s.wait_phase(node, "Testing")
+    s.fail_over()
+    (s.home / "gate.test").unlink()
+    s.wait_phase(node, "InService")
+    equal(s.reason(node), "", "the reason afterwards")
+    equal([call for call in s.calls() if call.startswith("repair")], [f"repair {node} 1"], "the repairs")
+
+
+@test(sizes="ci full", seconds=240)
+def test_repair_loop(t):
+    """A node fails its regular test, and is repaired and tested beside a good one. The leader is killed in each phase."""
+    c = t.cluster(controllers=3, nodes=2, settings={"MusterHeartbeat": "1"})
+    s = Site(c)
+    for name in "bad.n2", "gate.repair":
+        (s.home / name).touch()
+    s.configure(MusterNodeTest=s.test, MusterNodeRepair=s.repair, MusterNodeTestNodes=2).ok()
+    s.wait_phase("n2", "Waiting")
+    (s.home / "gate.test").touch()
+    equal(s.reason("n2"), "test job 2 failed with exit code 3 (too slow); to be repaired", "sinfo -R")
+    job = c.sbatch("-w", "n2", "--wrap", "true", user=USER)
+    check("too slow" in c.run("muster", "why", job).ok().out, "muster why does not give the reason")
+    s.fail_over()
+    follow_loop(s, "n2")
+    c.wait_ended(job)
+    equal(s.calls(), ["test n1", "test n2 n1", "repair n2 1", "test n2 n1"], "the calls")
+    equal(c.run("sacct", "-X", "-n", "-P", "--name=node-test", "-o", "State,NodeList,User").ok().out.split(),
+          ["COMPLETED|n1|root", "FAILED|n[2,1]|root", "COMPLETED|n[2,1]|root"], "the records")
+    equal(c.read(c.dir + "/spool/n2/node-test.1.out"), "n[2,1] 0,1 test job 2 failed with exit code 3 (too slow)\n", "the test's output")
+    events = c.run("muster", "events").ok().out
+    for step in "record a failed test of node n2", "repair node n2", "record a passed test of node n2":
+        check(step in events, "muster events lacks %r:\n%s", step, events)
+    check("job_key" not in c.run("muster", "events", "--json").ok().out, "an event shows the key of a test")
+    c.check_history()
+
+
+@test(sizes="ci full")
+def test_regular_test_yields(t):
+    """A job kills a regular test that ignores SIGTERM, without waiting for KillWait."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterHeartbeat": "1", "KillWait": "600"})
+    s = Site(c)
+    (s.home / "gate.test").touch()
+    s.configure(MusterNodeTest=s.test).ok()
+    wait_until("the test", 60, s.calls)
+    equal(c.run("sinfo", "-h", "-o", "%t").ok().out, "idle\n", "the node under a regular test")
+    check("RUNNING" in c.run("muster", "why", 1).ok().out, "muster why does not show the test")
+    c.run("srun", "--exclusive", "--gres=gpu:2", "true", user=USER).ok()
+    equal(c.states(1)[1][0], "PREEMPTED", "the test")
+    report = c.run("muster", "whatif", "--from", "@1", "--set", "PriorityType=priority/basic").ok().out
+    check("no effect" in report, "a what-if finds a change:\n%s", report)
+    c.check_history()
+
+
+@test(sizes="ci full", seconds=180)
+def test_broken_programs(t):
+    """A test or repair program that is missing or hangs is named, and a wrong setting is refused."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterHeartbeat": "1", "KillWait": "1"})
+    s = Site(c)
+    s.configure(MusterNodeTest="test.sh").refused("MusterNodeTest=test.sh", "absolute path")
+    s.configure(MusterNodeTest=None, MusterNodeRepair="reboot").refused("RebootProgram")
+    s.configure(MusterNodeTest=c.home + "/later", MusterNodeRepair=s.repair, MusterNodeTimeout="0:03").ok()
+    s.wait_doctor("missing or not executable")
+    equal(s.reason("n1"), "", "the reason of a node whose regular test is missing")
+    for name in "gate.test", "gate.repair":
+        (s.home / name).touch()
+    shutil.copy(s.test, c.home + "/later")
+    wait_until("the time-out of the test", 60, lambda: "did not end within MusterNodeTimeout" in s.reason("n1"))
+    wait_until("the time-out of the repair", 60, lambda: "MusterNodeRepair was killed after 3 s" in s.reason("n1"))
+    os.unlink(s.repair)
+    s.wait_phase("n1", "GivenUp")
+    check("MusterNodeRepair could not be run" in s.reason("n1"), "sinfo -R says %r", s.reason("n1"))
+    s.wait_doctor("nodes need a person")
+    s.configure(MusterNodeTest=None, MusterNodeRepair=None).ok()
+    s.wait_phase("n1", "InService")
+    c.run("srun", "true").ok()
+
+
+@test(sizes="ci full", seconds=180)
+def test_shipped_node_test(t):
+    """The shipped script fails the node whose bandwidth is below that of its peers. Its programs are stand-ins."""
+    c = cluster(t, nvml=2, nodes=4, settings={"MusterHeartbeat": "1"})
+    s = Site(c)
+    c.script('#!/bin/sh\necho "dcgmi $*"\n', "dcgmi")
+    c.script("#!/bin/sh\necho NVIDIA H100\n", "nvidia-smi")
+    for name, slow in ("all_reduce_perf", 470), ("all_reduce_perf_mpi", 210):
+        c.script(f'#!/bin/sh\n[ $MUSTER_TEST_NODE = n4 ] && figure={slow} || figure=480.5\n'
+                 'echo "# Avg bus bandwidth    : $figure OK"\n', name)
+    shipped = pathlib.Path(TOP, "deploy/examples/node-test.sh").read_text()
+    script = c.script(f'#!/bin/sh\nPATH={c.home}:{local.environment(c.c)["PATH"]}\n' + shipped, "site")
+    c.run("scontrol", "update", "nodename=n4", "state=drain", "reason=later").ok()
+    s.configure(MusterNodeTest=script, MusterNodeTestNodes=2, MusterNodeTestInterval="0:01").ok()
+
+    def figures():
+        return c.run("sacct", "-X", "-n", "-P", "--name=node-test", "-o", "AdminComment").ok().out
+    wait_until("the figures of the peers", 120,
+               lambda: all(f"n{k} 2xNVIDIA_H100 local 480.5 two-node 480.5" in figures() for k in (1, 2, 3)), 0.5)
+    c.run("scontrol", "update", "nodename=n4", "state=resume").ok()
+    s.wait_phase("n4", "GivenUp")
+    check("the two-node all-reduce reached 210 GB/s, and 480.5 GB/s on its peers" in s.reason("n4"), "sinfo -R says %r", s.reason("n4"))
+    check("dcgmi diag -r 2" in c.read(c.dir + "/spool/n4/node-test.0.out"), "dcgmi has not run")
+    s.configure(MusterNodeTest=None).ok()
+    wait_until("the end of the tests", 60, lambda: not c.run("squeue", "-h").ok().out)
+
+
+@test(sizes="full", build="plain", seconds=900, host="network")
+def test_training_loses_port(t):
+    """A PyTorch run loses a port, resumes elsewhere and ends with the same weights. The node returns, while the leader keeps failing."""
+    c = start_cluster(t, infiniband=1)
+    s = Site(c)
+    for name in "gate.repair", "gate.test":
+        (s.home / name).touch()
+    s.configure(MusterNodeTest=s.test, MusterNodeTestInterval=0, MusterNodeRepair=s.repair, MusterGpuTimeout=5).ok()
+    expected = weights(c, submit(c, "train.py", "undisturbed"), "undisturbed")
+    training = Training(c)
+    node, rank = training.advance()[1]
+    set_port(c, node, "1: DOWN")
+    s.wait_phase(node, "Waiting")
+    s.fail_over()
+    equal(shown(c, "job", training.job)["JobState"], "RUNNING", "the job beside the fault")
+    os.kill(rank, 9)  # The ranks talk over the loopback device, so the test does what NCCL would.
+    training.restarts()
+    check(node not in [name for name, _ in training.advance()], "the job has resumed on %s", node)
+    local.write(str(training.home / "gate"), str(STEPS + 1))
+    equal(weights(c, training.job, "disturbed"), expected, "the weights")
+    t.say("the runs ended by %s", causes(c, training.job))
+    follow_loop(s, node)
+    c.run("srun", "-w", node, "true", user=USER).ok()
+    c.check_history()
