@@ -5,7 +5,9 @@ import shutil
 
 from harness import TOP, USER, check, equal, local, test, wait_until
 from test_gpus import cluster, shown
+from test_power_saving import boot
 from test_training import STEPS, Training, causes, start_cluster, submit, weights
+from upgrades import start_previous, upgrade
 
 # Each program logs its call, and waits while its gate file exists. The test fails while the file bad.NODE exists.
 TEST = """#!/bin/sh
@@ -121,6 +123,47 @@ def test_regular_test_yields(t):
     report = c.run("muster", "whatif", "--from", "@1", "--set", "PriorityType=priority/basic").ok().out
     check("no effect" in report, "a what-if finds a change:\n%s", report)
     c.check_history()
+
+
+@test(sizes="ci full", build="plain")
+def test_repair_by_reboot(t):
+    """With MusterNodeRepair=reboot, a node that fails its test is rebooted, and gets jobs once it has passed."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterHeartbeat": "1"})
+    s = Site(c)
+    (s.home / "bad.n1").touch()
+    reboot = c.script(f"#!/bin/sh\nrm {c.home}/bad.n1\necho reboot >>{c.home}/calls\n", "reboot")
+    s.configure(MusterNodeTest=s.test, MusterNodeRepair="reboot", RebootProgram=reboot).ok()
+    wait_until("the reboot", 60, lambda: "reboot" in s.calls())
+    job = c.sbatch("--wrap", f"echo job >>{c.home}/calls")
+    c.stop("n1")
+    boot(c, "n1")
+    c.wait_ended(job)
+    equal(s.calls(), ["test n1", "reboot", "test n1", "job"], "the calls")
+    c.check_history()
+
+
+@test(sizes="full", build="plain", seconds=600)
+def test_loop_with_previous_agent(t):
+    """A node whose agent is of the previous release is tested and repaired, and its regular test yields."""
+    c, new = start_previous(t, settings={"MusterHeartbeat": "1", "KillWait": "1"})
+    upgrade(c, "c1", new)
+    local.link_programs(new, c.dir)
+    c.wait_registered()
+    s = Site(c)
+    (s.home / "bad.n1").touch()
+    s.configure(MusterNodeTest=s.test, MusterNodeRepair=s.repair, MusterNodeTestInterval="0:01").ok()
+    wait_until("the repair", 60, lambda: "repair n1 1" in s.calls())
+    s.wait_phase("n1", "InService")
+    (s.home / "gate.test").touch()
+
+    def running():
+        return c.run("squeue", "-h", "-t", "running", "-o", "%i").ok().out.strip()
+    wait_until("a regular test", 60, running)
+    c.run("srun", "true", user=USER).ok()
+    check("PREEMPTED" in c.run("sacct", "-X", "-n", "--name=node-test", "-o", "State").ok().out, "no test has yielded")
+    s.configure(MusterNodeTest=None).ok()
+    (s.home / "gate.test").unlink()
+    wait_until("the end of the tests", 60, lambda: not running())
 
 
 @test(sizes="ci full", seconds=180)
