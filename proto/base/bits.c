@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/err.h"
+#include "proto/base/min_max.h"
 
 void mu_bits_free(struct mu_bits *b)
 {
@@ -46,11 +47,22 @@ bool mu_bits_test(const struct mu_bits *b, uint32_t bit)
 	return bit / 64 < b->words && (b->word[bit / 64] >> (bit % 64) & 1);
 }
 
+/* Without an option for the CPU, __builtin_popcountll is a call for each word. Most words of a set of nodes are empty or full. */
+static uint32_t count_word(uint64_t w)
+{
+	if (!w || w == UINT64_MAX)
+		return w & 64;
+	w -= w >> 1 & UINT64_C(0x5555555555555555);
+	w = (w & UINT64_C(0x3333333333333333)) + (w >> 2 & UINT64_C(0x3333333333333333));
+	w = (w + (w >> 4)) & UINT64_C(0x0f0f0f0f0f0f0f0f);
+	return (uint32_t)(w * UINT64_C(0x0101010101010101) >> 56);
+}
+
 uint32_t mu_bits_count(const struct mu_bits *b)
 {
 	uint32_t count = 0;
 	for (uint32_t i = 0; i < b->words; i++)
-		count += b->word[i] ? (uint32_t)__builtin_popcountll(b->word[i]) : 0;
+		count += count_word(b->word[i]);
 	return count;
 }
 
@@ -83,23 +95,38 @@ uint32_t mu_bits_next_clear(const struct mu_bits *b, uint32_t from)
 	return end > UINT32_MAX ? UINT32_MAX : from > end ? from : (uint32_t)end;
 }
 
+/* Two words, which one instruction combines. */
+typedef uint64_t word_pair __attribute__((vector_size(2 * sizeof(uint64_t)), aligned(sizeof(uint64_t)), may_alias));
+
+/* Applies the assignment OP to the first COUNT words of DST and SRC. */
+#define COMBINE(dst, op, src, count) \
+	do { \
+		uint64_t *to = (dst)->word; \
+		const uint64_t *from = (src)->word; \
+		size_t left = (count); \
+		for (; left >= 2; left -= 2, to += 2, from += 2) \
+			*(word_pair *)to op *(const word_pair *)from; \
+		if (left) \
+			*to op *from; \
+	} while (0)
+
 void mu_bits_or(struct mu_bits *dst, const struct mu_bits *src)
 {
 	make_room(dst, src->words);
-	for (uint32_t i = 0; i < src->words; i++)
-		dst->word[i] |= src->word[i];
+	COMBINE(dst, |=, src, src->words);
 }
 
 void mu_bits_and(struct mu_bits *dst, const struct mu_bits *src)
 {
-	for (uint32_t i = 0; i < dst->words; i++)
-		dst->word[i] &= i < src->words ? src->word[i] : 0;
+	uint32_t common = MU_MIN(dst->words, src->words);
+	COMBINE(dst, &=, src, common);
+	if (dst->words > common)
+		memset(dst->word + common, 0, (size_t)(dst->words - common) * sizeof(*dst->word));
 }
 
 void mu_bits_andnot(struct mu_bits *dst, const struct mu_bits *src)
 {
-	for (uint32_t i = 0; i < src->words && i < dst->words; i++)
-		dst->word[i] &= ~src->word[i];
+	COMBINE(dst, &= ~, src, MU_MIN(dst->words, src->words));
 }
 
 bool mu_bits_intersects(const struct mu_bits *a, const struct mu_bits *b)
@@ -114,7 +141,12 @@ void mu_bits_copy(struct mu_bits *dst, const struct mu_bits *src)
 {
 	if (dst == src)
 		return;
-	make_room(dst, src->words);
+	if (dst->words < src->words) {
+		free(dst->word);
+		*dst = (struct mu_bits){malloc((size_t)src->words * sizeof(*src->word)), src->words};
+		if (!dst->word)
+			abort();
+	}
 	if (src->words)
 		memcpy(dst->word, src->word, (size_t)src->words * sizeof(*src->word));
 	if (dst->words > src->words)

@@ -295,7 +295,7 @@ void sch__cycle_reason(struct sch_cycle *c, const struct sch_queue *q, const str
 		mu__reason_set__init(set);
 		SCH_SET(set, job, component->id);
 		SCH_SET(set, reason, reason);
-		set->detail = (char *)detail;
+		set->detail = mu_arena_strdup(c->arena, detail);
 		sch__notes(c, component->id)->reason = reason;
 		sch__decision_add(c, &c->decision.reasons, set, 10 + (detail ? strlen(detail) : 0), 1);
 	}

@@ -148,6 +148,7 @@ struct sch_cycle {
 	uint64_t load_version;	 /* changes with each start or charge, and each plan that is passed */
 	uint64_t charge_version; /* the same without those plans */
 	struct sch_memo *memo;
+	struct sch_lasting *lasting; /* see lasting.h */
 
 	struct sch_pick *pick;		 /* node_count places, for any search */
 	const struct sch_resv **choices; /* for sch__resv_choices */

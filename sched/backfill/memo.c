@@ -1,6 +1,7 @@
 /* sched/backfill/memo.c: see memo.h. */
 #include "sched/backfill/memo.h"
 
+#include "sched/backfill/lasting.h"
 #include "sched/select/filter.h"
 #include "sched/state/recovery.h"
 #include "sched/state/resv_index.h"
@@ -22,43 +23,95 @@ void sch__memo_done(struct sch_cycle *c)
 
 /* ---- requests ---- */
 
-/* Within NODES, unless that is NULL. */
-static const struct sch_request *request_on(struct sch_cycle *c, const struct sch_job *job,
-					    const struct sch_part *part, const struct mu_bits *nodes)
+struct kept_request {
+	struct sch_request request;
+	struct sch_shape shape; /* as of the last slice that has used it */
+	uint64_t slice;
+	uint64_t node_states; /* 1 + that of the timeline cache, for which it has its reason */
+};
+
+static void make_request(struct sch_cycle *c, const struct sch_part *part,
+			 const struct sch_request_terms *terms, struct kept_request *kept)
 {
-	enum { STEPS_PER_REQUEST = 8 };
-	struct sch_request_terms terms = sch__request_terms(c->st, job, part);
-	uint64_t key[4 + sizeof terms / sizeof(uint64_t)] = {SCH_ASK_REQUEST, (uintptr_t)job->shape,
-							     (uintptr_t)part, (uintptr_t)nodes};
+	MU_CLEANUP(sch__request_done) struct sch_request request;
 
-	if (!sch__personal(c->st))
-		terms.uid = 0;
-	memcpy(key + 4, &terms, sizeof terms);
-	struct sch_request *request = sch__memo(c, key, sizeof key, sizeof(*request));
+	sch__request_init(c->st, &kept->shape, part, terms, c->arena, &request);
+	kept->request = request;
+	kept->request.nodes = sch__lasting_nodes(c, &request.nodes);
+	kept->request.required = sch__lasting_nodes(c, &request.required);
+}
 
-	if (request->need.shape)
-		return request;
-	sch__request_init(c->st, job->shape, part, &terms, c->arena, request);
-	sch__request_find_reason(c->st, request, c->arena);
-	if (nodes)
-		mu_bits_and(&request->nodes, nodes);
-	sch__list_add(c, &c->memo->requests, request);
-	c->steps += STEPS_PER_REQUEST + c->st->classes.count + c->st->node_count / 512;
-	return request;
+static void find_reason(struct sch_cycle *c, struct kept_request *kept)
+{
+	/* With MaxPoweredUpNodes, it also matters which nodes are powered up. */
+	if (kept->node_states == c->cache->node_states + 1 && !c->st->config.max_powered_nodes)
+		return;
+	kept->node_states = c->cache->node_states + 1;
+	kept->request.reason = REASON_None;
+	kept->request.detail = NULL;
+	sch__request_find_reason(c->st, &kept->request, c->arena);
+	kept->request.detail = mu_arena_strdup(c->lasting->arena, kept->request.detail);
+}
+
+static struct kept_request *record_for(struct sch_cycle *c, const struct sch_shape *shape,
+				       const struct sch_part *part, const struct sch_request_terms *terms)
+{
+	enum { OTHER_WORDS = 6 };
+	const struct sch_state *st = c->st;
+	uint64_t site = (uint64_t)st->cluster->level << 2 | (st->user_shapes > 0) << 1 | (st->block_shapes > 0);
+	uint64_t key[OTHER_WORDS + sizeof(*terms) / sizeof(uint64_t)] = {
+	    site << 8 | SCH_ASK_REQUEST, (uintptr_t)part, shape->family[0],
+	    shape->family[1],		 shape->mem_mib,  shape->cpus_per_task};
+
+	memcpy(key + OTHER_WORDS, terms, sizeof(*terms));
+	if (shape->refs && !terms->tried_by)
+		return sch__lasting_record(c, key, sizeof key, sizeof(struct kept_request));
+	/* An imagined shape has no family, and the nodes that a job has tried change. */
+	key[2] = (uintptr_t)shape;
+	return sch__memo(c, key, sizeof key, sizeof(struct kept_request));
 }
 
 const struct sch_request *sch__cycle_request(struct sch_cycle *c, const struct sch_job *job,
 					     const struct sch_part *part)
 {
-	return request_on(c, job, part, NULL);
+	struct sch_request_terms terms = sch__request_terms(c->st, job, part);
+	uint64_t slice = sch__lasting(c)->slices;
+
+	if (!sch__personal(c->st))
+		terms.uid = 0;
+	struct kept_request *kept = record_for(c, job->shape, part, &terms);
+
+	if (kept->slice == slice)
+		return &kept->request;
+	kept->shape = *job->shape;
+	if (!kept->slice)
+		make_request(c, part, &terms, kept);
+	kept->slice = slice;
+	find_reason(c, kept);
+	return &kept->request;
+}
+
+static const struct sch_request *request_within(struct sch_cycle *c, const struct sch_request *request,
+						const struct mu_bits *nodes)
+{
+	struct sch_request **within =
+	    SCH_MEMO(c, struct sch_request *, SCH_ASK_REQUEST_WITHIN, (uintptr_t)request, (uintptr_t)nodes);
+
+	if (!*within) {
+		*within = sch__copy_request(c, request);
+		mu_bits_and(&(*within)->nodes, nodes);
+	}
+	return *within;
 }
 
 const struct sch_request *sch__scope_request(struct sch_cycle *c, const struct sch_scope *scope,
 					     const struct sch_job *job, const struct sch_part *part)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
-	const struct sch_request *request = request_on(c, job, part, scope->rights.nodes);
+	const struct sch_request *request = sch__cycle_request(c, job, part);
 
+	if (scope->rights.nodes)
+		request = request_within(c, request, scope->rights.nodes);
 	if (!scope->same_nodes)
 		return request;
 	struct sch_request *own = sch__copy_request(c, request);

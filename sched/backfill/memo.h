@@ -10,6 +10,7 @@
 /* The first word of a key. */
 enum sch_question {
 	SCH_ASK_REQUEST,
+	SCH_ASK_REQUEST_WITHIN,
 	SCH_ASK_UNRESERVED_NODES,
 	SCH_ASK_RESERVED_TEXT,
 	SCH_ASK_CREDITS,

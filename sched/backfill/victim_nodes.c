@@ -3,7 +3,7 @@
 
 #include "proto/base/min_max.h"
 #include "sched/backfill/free_nodes.h"
-#include "sched/backfill/memo.h"
+#include "sched/backfill/lasting.h"
 #include "sched/job/preempt.h"
 #include "sched/policy/homes.h"
 #include "sched/state/account.h"
@@ -25,7 +25,7 @@ struct preemptor {
 	const struct sch_job *job;
 	const struct sch_part *part;
 	const struct sch_timeline_cache *cache;
-	const struct mu_bits *homes; /* of its account; may be NULL */
+	const struct sch_holder_homes *homes; /* of its account; may be NULL */
 	bool takes_borrowers, takes_lower;
 	struct running_class known[KNOWN_CLASSES];
 	uint32_t known_count;
@@ -44,17 +44,21 @@ static void preemptor_init(struct sch_cycle *c, const struct sch_job *job, const
 	ret->takes_lower = wants_lower && sch__may_have_lower_jobs(c->st, job, part);
 	ret->homes = NULL;
 	if (c->ledger && ret->takes_lower)
-		ret->homes = &c->ledger->homes->of[sch__ledger_leaf(c->ledger, job)->index].nodes;
+		ret->homes = &c->ledger->homes->of[sch__ledger_leaf(c->ledger, job)->index];
 	ret->known_count = 0;
 }
 
 /* The same for all jobs that take the same victims, as far as their QOS and partitions tell. */
 static uint64_t key_of(const struct preemptor *p)
 {
-	uint64_t lower =
-	    p->c->st->config.preempt_by == SCH_BY_QOS ? (uintptr_t)p->job->qos : sch__tier(p->part);
+	const struct sch_state *st = p->c->st;
+	uint64_t lower = 0;
 
-	return (p->takes_lower ? lower << 2 | 2 : 0) | p->takes_borrowers;
+	if (p->takes_lower && st->config.preempt_by == SCH_BY_QOS)
+		lower = sch__qos(st, sch__text(p->job->qos))->row->id;
+	else if (p->takes_lower)
+		lower = sch__tier(p->part);
+	return lower << 2 | (uint64_t)p->takes_lower << 1 | p->takes_borrowers;
 }
 
 static const struct sch_class_terms *terms_of(struct preemptor *p, const struct sch_occupant *occupant)
@@ -126,108 +130,150 @@ static const struct mu_bits *unknown_nodes(struct sch_cycle *c)
 
 /* ---- what the nodes can offer ---- */
 
+/* On an account's homes, its jobs may also preempt each other. */
+enum place { ANYWHERE, AT_HOME, PLACES };
+
 struct offer {
-	uint32_t rank;
-	bool is_idle;
 	struct sch_amounts free;
+	bool is_idle;
 };
 
+/* What each node has without all victims of one kind of preemptor. This outlasts the slice, and follows the nodes that change. */
 struct offers {
-	struct offer *v; /* NULL until they are known */
-	uint32_t count;
+	uint64_t updates; /* of the timeline cache, that it has followed */
+	struct offer *offer[PLACES];
+	struct mu_bits enough[PLACES][SCH_SIZE_CLASSES];
+	uint32_t *lower_jobs; /* by rank */
 	struct sch_lower_jobs lower;
+	struct mu_bits with_unreclaimable;
 };
 
-static void note_lower_job(const struct preemptor *p, const struct sch_occupant *occupant, uint32_t rank,
-			   struct sch_lower_jobs *lower)
+static void put_bit(struct mu_bits *bits, uint32_t rank, bool is_set)
 {
-	const struct sch_ledger *ledger = p->c->ledger;
-
-	if (occupant->has_guarantee)
-		return;
-	lower->count++;
-	mu_bits_set(&lower->nodes, rank);
-	if (ledger && (occupant->is_pinned ||
-		       !(occupant->has_holding || mu_bits_test(&ledger->homes->with_quota, rank))))
-		lower->has_unreclaimable = true;
+	(is_set ? mu_bits_set : mu_bits_clear)(bits, rank);
 }
 
-static void find_offers(struct preemptor *p, const struct mu_bits *nodes, bool are_homes, struct offers *ret)
+static void note_if_enough(struct offers *offers, enum place place, uint32_t size_class, uint32_t rank)
+{
+	const struct offer *offer = &offers->offer[place][rank];
+	struct sch_minimum least = sch__class_minimum(size_class);
+
+	put_bit(&offers->enough[place][size_class], rank,
+		(offer->is_idle || !least.idle) && offer->free.gpus >= least.node.gpus &&
+		    offer->free.cpus >= least.node.cpus);
+}
+
+static void count_lower_jobs(struct preemptor *p, uint32_t rank, struct offers *offers)
+{
+	const struct sch_occupants *node = &p->cache->occupants[rank];
+	const struct sch_ledger *ledger = p->c->ledger;
+	uint32_t known = mu_bits_test(&p->c->st->usable, rank) ? node->count : 0, count = 0;
+	bool has_unreclaimable = false;
+
+	for (const struct sch_occupant *each = node->v; each < node->v + known; each++) {
+		if (each->has_guarantee || !is_lower(p, each, false))
+			continue;
+		count++;
+		if (ledger && (each->is_pinned ||
+			       !(each->has_holding || mu_bits_test(&ledger->homes->with_quota, rank))))
+			has_unreclaimable = true;
+	}
+	offers->lower.count = offers->lower.count - offers->lower_jobs[rank] + count;
+	offers->lower_jobs[rank] = count;
+	put_bit(&offers->lower.nodes, rank, count > 0);
+	put_bit(&offers->with_unreclaimable, rank, has_unreclaimable);
+}
+
+static struct offer offer_of(struct preemptor *p, uint32_t rank, enum place place)
+{
+	const struct sch_occupants *node = &p->cache->occupants[rank];
+	struct offer offer = {all_of(p->c, node), .is_idle = true};
+
+	if (!mu_bits_test(&p->c->st->usable, rank))
+		return (struct offer){0};
+	for (const struct sch_occupant *each = node->v; each < node->v + node->count; each++) {
+		if (is_lower(p, each, place == AT_HOME) || is_reclaimable(p, each))
+			continue;
+		add_occupant(&offer.free, each, -1);
+		offer.is_idle = false;
+	}
+	return offer;
+}
+
+static void follow_node(struct preemptor *p, uint32_t rank, struct offers *offers)
+{
+	count_lower_jobs(p, rank, offers);
+	for (enum place place = 0; place < PLACES; place++) {
+		offers->offer[place][rank] = offer_of(p, rank, place);
+		for (uint32_t size_class = 0; size_class < SCH_SIZE_CLASSES; size_class++)
+			if (offers->enough[place][size_class].word)
+				note_if_enough(offers, place, size_class, rank);
+	}
+}
+
+static struct mu_bits lasting_bits(struct sch_cycle *c)
+{
+	uint32_t words = c->st->node_count / 64 + 1;
+
+	return (struct mu_bits){mu_arena_alloc(c->lasting->arena, words * sizeof(uint64_t)), words};
+}
+
+static struct offers *offers_of(struct preemptor *p)
 {
 	struct sch_cycle *c = p->c;
-	uint32_t node_count = mu_bits_count(nodes);
+	struct offers *offers = SCH_LASTING(c, struct offers, SCH_ASK_OFFERS, key_of(p));
+	uint32_t node_count = c->st->node_count;
 
-	ret->v = mu_arena_reserve(c->arena, (node_count + 1) * sizeof(*ret->v));
-	if (!are_homes)
-		ret->lower.nodes = sch__cycle_bits(c);
-	for (uint32_t r = 0; (r = mu_bits_next(nodes, r)) != UINT32_MAX; r++) {
-		const struct sch_occupants *node = &p->cache->occupants[r];
-		struct offer offer = {r, .is_idle = true, .free = all_of(c, node)};
-
-		for (const struct sch_occupant *each = node->v; each < node->v + node->count; each++) {
-			if (is_lower(p, each, are_homes)) {
-				if (!are_homes)
-					note_lower_job(p, each, r, &ret->lower);
-			} else if (!is_reclaimable(p, each)) {
-				add_occupant(&offer.free, each, -1);
-				offer.is_idle = false;
-			}
-		}
-		if (offer.free.cpus > 0)
-			ret->v[ret->count++] = offer;
+	if (!offers->lower_jobs) {
+		for (enum place place = 0; place < PLACES; place++)
+			offers->offer[place] = mu_arena_alloc(c->lasting->arena, node_count * sizeof(struct offer));
+		offers->lower_jobs = mu_arena_alloc(c->lasting->arena, node_count * sizeof(uint32_t));
+		offers->lower.nodes = lasting_bits(c);
+		offers->with_unreclaimable = lasting_bits(c);
 	}
-	c->steps += node_count / NODES_PER_STEP;
-}
-
-/* Without the jobs that only their own account may preempt. */
-static const struct offers *common_offers(struct preemptor *p)
-{
-	struct offers *offers = SCH_MEMO(p->c, struct offers, SCH_ASK_OFFERS, key_of(p));
-	uint64_t steps_before = p->c->steps;
-
-	if (!offers->v)
-		find_offers(p, &p->c->st->usable, false, offers);
-	p->c->setup += p->c->steps - steps_before; /* Every slice does that again. */
+	if (offers->updates == p->cache->updates)
+		return offers;
+	for (uint32_t r = 0; r < node_count; r++)
+		if (p->cache->updated_by[r] > offers->updates)
+			follow_node(p, r, offers);
+	offers->lower.has_unreclaimable = mu_bits_count(&offers->with_unreclaimable) > 0;
+	offers->updates = p->cache->updates;
 	return offers;
 }
 
-static const struct offers *offers_of_homes(struct preemptor *p)
-{
-	const struct sch_quota_holder *leaf = sch__ledger_leaf(p->c->ledger, p->job);
-	struct offers *offers = SCH_MEMO(p->c, struct offers, SCH_ASK_OFFERS, key_of(p), leaf->index,
-					 p->c->ledger->homes->of[leaf->index].bindings);
-
-	if (!offers->v)
-		find_offers(p, p->homes, true, offers);
-	return offers;
-}
-
-/* The offers of one partition that are enough for one size class. */
+/* The nodes of one partition whose offers are enough for one size class. */
 struct sized_offers {
 	struct sch_free_sum sum;
 	struct mu_bits nodes; /* in the arena */
 };
 
-static const struct sized_offers *offers_for(struct preemptor *p, const struct offers *offers,
-					     uint32_t size_class)
+/* AT_HOME, only the homes of the preemptor's account. */
+static const struct sized_offers *offers_for(struct preemptor *p, enum place place, uint32_t size_class)
 {
-	struct sized_offers *sized = SCH_MEMO(p->c, struct sized_offers, SCH_ASK_SIZED_OFFERS,
-					      (uintptr_t)offers, (uintptr_t)p->part, size_class);
-	struct sch_minimum least = sch__class_minimum(size_class);
+	struct sch_cycle *c = p->c;
+	const struct sch_holder_homes *homes = place == AT_HOME ? p->homes : NULL;
+	struct sized_offers *sized =
+	    SCH_MEMO(c, struct sized_offers, SCH_ASK_SIZED_OFFERS, key_of(p), (uintptr_t)p->part, size_class,
+		     (uintptr_t)homes, homes ? homes->bindings : 0);
 
 	if (sized->nodes.word)
 		return sized;
-	sized->nodes = sch__cycle_bits(p->c);
-	for (const struct offer *offer = offers->v; offer < offers->v + offers->count; offer++) {
-		bool is_enough = (offer->is_idle || !least.idle) && offer->free.gpus >= least.node.gpus &&
-				 offer->free.cpus >= least.node.cpus;
+	struct offers *offers = offers_of(p);
+	struct mu_bits *enough = &offers->enough[place][size_class];
 
-		if (!is_enough || !mu_bits_test(&p->part->nodes, offer->rank))
-			continue;
-		mu_bits_set(&sized->nodes, offer->rank);
-		sch__sum_add_node(&sized->sum, &offer->free);
+	if (!enough->word) {
+		*enough = lasting_bits(c);
+		for (uint32_t r = 0; r < c->st->node_count; r++)
+			note_if_enough(offers, place, size_class, r);
 	}
-	p->c->steps += offers->count / OFFERS_PER_STEP;
+	sized->nodes = sch__cycle_bits(c);
+	mu_bits_or(&sized->nodes, enough);
+	mu_bits_and(&sized->nodes, &p->part->nodes);
+	if (homes)
+		mu_bits_and(&sized->nodes, &homes->nodes);
+	for (uint32_t r = 0; (r = mu_bits_next(&sized->nodes, r)) != UINT32_MAX; r++)
+		sch__sum_add_node(&sized->sum, &offers->offer[place][r].free);
+	c->steps += 1 + sized->sum.nodes / OFFERS_PER_STEP;
 	return sized;
 }
 
@@ -242,12 +288,12 @@ bool sch__nodes_without_victims(struct sch_cycle *c, const struct sch_job *job,
 	if (!sch__may_have_victims(c, job, part, victims))
 		return false;
 	preemptor_init(c, job, part, victims, &p);
-	const struct sized_offers *common = offers_for(&p, common_offers(&p), size_class);
+	const struct sized_offers *common = offers_for(&p, ANYWHERE, size_class);
 	struct sch_free_sum sum = common->sum;
 
 	mu_bits_copy(ret, &common->nodes);
 	if (p.homes) {
-		const struct sized_offers *own = offers_for(&p, offers_of_homes(&p), size_class);
+		const struct sized_offers *own = offers_for(&p, AT_HOME, size_class);
 
 		mu_bits_or(ret, &own->nodes);
 		sch__sum_add(&sum, &own->sum);
@@ -268,7 +314,7 @@ const struct sch_lower_jobs *sch__lower_jobs(struct sch_cycle *c, const struct s
 	struct preemptor p;
 
 	preemptor_init(c, job, part, SCH_LOWER_JOBS, &p);
-	return p.takes_lower ? &common_offers(&p)->lower : &none;
+	return p.takes_lower ? &offers_of(&p)->lower : &none;
 }
 
 /* ---- what a node costs ---- */
@@ -394,7 +440,7 @@ static void add_node(struct pricing *pricing, uint32_t rank, struct sch_node_ran
 	struct preemptor *p = &pricing->p;
 	const struct sch_occupants *node = &p->cache->occupants[rank];
 	struct sch_amounts free = all_of(p->c, node);
-	bool is_home = p->homes && mu_bits_test(p->homes, rank);
+	bool is_home = p->homes && mu_bits_test(&p->homes->nodes, rank);
 	struct price price = {.node = rank};
 
 	mu_buf_reset(&pricing->victims);
@@ -432,7 +478,7 @@ static bool has_room_at(struct window *w, uint32_t rank, int64_t at_usec)
 	struct preemptor *p = &w->p;
 	const struct sch_occupants *node = &p->cache->occupants[rank];
 	const struct sch_node *n = p->c->st->by_rank[rank];
-	bool is_home = p->homes && mu_bits_test(p->homes, rank);
+	bool is_home = p->homes && mu_bits_test(&p->homes->nodes, rank);
 	uint32_t known = mu_bits_test(unknown_nodes(p->c), rank) ? 0 : node->count, jobs = 0;
 	struct sch_amounts free = all_of(p->c, node);
 

@@ -1,7 +1,7 @@
 /* sched/backfill/victim_nodes.h: finds the nodes on which victims could make room for a job, and which of them cost least.
  *
  * It reads the occupants of the timeline cache, and no job. They give an upper bound of what a node can offer without the jobs that
- * may be reclaimed or preempted. A slice makes one pass over them for each kind of preemptor, and one over the homes of each account.
+ * may be reclaimed or preempted. These bounds are kept for each kind of preemptor, and follow the nodes that change.
  * The search itself (victims.h) then looks only at the jobs on the cheapest nodes. */
 #ifndef SCHED_BACKFILL_VICTIM_NODES_H
 #define SCHED_BACKFILL_VICTIM_NODES_H

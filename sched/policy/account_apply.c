@@ -6,6 +6,7 @@
 #include "sched/policy/account_rows.h"
 #include "sched/policy/catalog.h"
 #include "sched/policy/quota_setup.h"
+#include "sched/record/timeline_cache.h"
 #include "sched/state/account.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/account_tree.h"
@@ -390,6 +391,7 @@ static void follow_changes(struct sch_ev *ev, struct changed *changed)
 	for (uint64_t id = 0; (a = mu_map_next_u64(&changed->qos_lists, id, &id)); id++)
 		if (!a->rec.gone)
 			sch__qos_lists_follow(st, a, ev->arena);
+	sch__timeline_cache_drop_answers(st);
 	sch__lic_config(st);
 	sch__policy_follow_accounts(st);
 	sch__fair_soon(st);

@@ -35,7 +35,9 @@ void sch__timeline_cache_drop(const struct sch_state *st)
 	mu_bits_free(&cache->with_leaving);
 	free(cache->first);
 	free(cache->gpus);
-	free(cache->gpus_usec);
+	free(cache->gpus_usec[0]);
+	free(cache->updated_by);
+	mu_arena_free(&cache->lasting_arena);
 	mu_bits_free(&cache->with_whole);
 	mu_bits_free(&cache->with_shares);
 	mu_bits_free(&cache->stale);
@@ -81,6 +83,17 @@ void sch__timeline_cache_drop_plans(const struct sch_state *st, const struct sch
 {
 	if (st->scratch->timeline)
 		drop_plans(st->scratch->timeline, j->id);
+}
+
+void sch__timeline_cache_drop_answers(const struct sch_state *st)
+{
+	struct sch_timeline_cache *cache = st->scratch->timeline;
+
+	if (!cache)
+		return;
+	mu_arena_free(&cache->lasting_arena);
+	cache->lasting = NULL;
+	cache->answers_dropped++;
 }
 
 void sch__timeline_cache_defer(const struct sch_state *st)

@@ -29,6 +29,8 @@ struct sch_end_storage {
 	struct sch_line_end
 	    *end; /* one for each hold, followed by all their GRES counts, then their GPU loads */
 	uint32_t count;
+	struct mu_hash class_key;
+	bool is_future, is_usable, has_drained_gpus;
 };
 
 /* A plan of a job with its node names resolved. Each is one allocation. */
@@ -37,6 +39,11 @@ struct sch_cached_plan {
 	int64_t start_usec;
 	bool claim;
 	uint32_t count;
+	/* What it holds of each node; NULL if that depends on the other jobs. It holds as long as the next three do. */
+	struct sch_use *use;
+	struct mu_hash shape_key;
+	uint64_t answers_dropped;
+	uint32_t level;
 	struct sch_pick pick[];
 };
 
@@ -71,8 +78,8 @@ struct sch_timeline_cache {
 	struct sch_line_end **first;		/* by rank */
 	struct sch_free_gpus *gpus;		/* by rank */
 	struct mu_bits with_whole, with_shares; /* nodes for which these are not 0 */
-	/* By rank: no sooner than this do running jobs leave one more GPU than the index. INT64_MAX: never. */
-	int64_t (*gpus_usec)[SCH_GPU_CLASSES];
+	/* By rank: no sooner than this do running jobs leave one more GPU than the first index. INT64_MAX: never. */
+	int64_t *gpus_usec[SCH_GPU_CLASSES];
 	struct sch_end_storage *storage; /* by rank */
 	struct sch_occupants *occupants; /* by rank */
 	struct mu_bits with_leaving;	 /* nodes with a job that has ended, or is preempted */
@@ -80,12 +87,19 @@ struct sch_timeline_cache {
 	struct mu_bits stale;
 	struct mu_map plans; /* struct sch_cached_plan by job ID */
 	bool deferred;
+	uint64_t updates, *updated_by; /* by rank: the last of those that has rebuilt the node */
+	uint64_t node_states;	       /* changes when a node or GPU enters or leaves service */
+	struct sch_lasting *lasting;   /* see sched/backfill/lasting.h; may be NULL */
+	struct mu_arena lasting_arena;
+	uint64_t answers_dropped; /* how often */
 };
 
 /* Marks the nodes that a change to REC may affect. This and the last function also drop the reservation index. */
 void sch__timeline_cache_mark(const struct sch_state *st, const struct sch_rec *rec);
 /* Call this when the plans of J change. */
 void sch__timeline_cache_drop_plans(const struct sch_state *st, const struct sch_job *j);
+/* Call this when the topology, the nodes of a partition or a QOS change. */
+void sch__timeline_cache_drop_answers(const struct sch_state *st);
 /* Leaves the marking for the records in st->touched to the next reader. */
 void sch__timeline_cache_defer(const struct sch_state *st);
 void sch__timeline_cache_drop(const struct sch_state *st);

@@ -19,10 +19,6 @@ struct sch_availability {
 	struct segment *segment;
 	struct sch_offer *offer;
 	uint32_t cap;
-	struct sch_gaps *gaps[SCH_SIZE_CLASSES];
-	uint32_t gaps_epoch[SCH_SIZE_CLASSES];
-	struct sch_view gaps_view; /* has the last rank that asked for summaries */
-	uint32_t view_epoch;
 };
 
 static int64_t larger(int64_t a, int64_t b)
@@ -210,10 +206,8 @@ bool sch__free_in_room(const struct sch_state *st, const struct sch_minimum *lea
 
 static struct sch_availability *memory_of(struct sch_line *line)
 {
-	if (!line->availability) {
+	if (!line->availability)
 		line->availability = mu_arena_alloc(line->arena, sizeof(*line->availability));
-		line->availability->view_epoch = line->epoch - 1;
-	}
 	return line->availability;
 }
 
@@ -317,79 +311,23 @@ const struct sch_offer *sch__node_offers(struct sch_line *line, const struct sch
 	return offer;
 }
 
-/* ---- summaries ---- */
-
-struct sch_gaps *sch__class_gaps(struct sch_line *line, const struct sch_view *view, uint32_t size_class)
+struct sch_gaps sch__node_gaps(struct sch_line *line, const struct sch_view *view,
+			       const struct sch_minimum *least, const struct sch_node *n)
 {
-	struct sch_availability *memory = memory_of(line);
-	const struct sch_plan *own = sch__line_plans(line, view->group);
-	size_t bytes =
-	    (line->st->node_count + line->st->node_count / SCH_GAP_GROUP + 1) * sizeof(struct sch_gaps);
-
-	if (!sch__takes_shortcuts(line->st))
-		return NULL;
-	if (view->resv || view->plans == SCH_SEE_CLAIMS || view->plans == SCH_SEE_NOTHING)
-		return NULL;
-	if (own && sch__is_ahead(&own->rank, &view->rank))
-		return NULL; /* It is planned in another partition, and does not respect that plan. */
-	if (memory->view_epoch == line->epoch && sch__is_ahead(&view->rank, &memory->gaps_view.rank))
-		return NULL;
-	memory->view_epoch = line->epoch;
-	memory->gaps_view = (struct sch_view){.rank = view->rank, .plans = SCH_SEE_ONLY_AHEAD};
-	if (!memory->gaps[size_class])
-		memory->gaps[size_class] = mu_arena_alloc(line->arena, bytes);
-	else if (memory->gaps_epoch[size_class] != line->epoch)
-		memset(memory->gaps[size_class], 0, bytes);
-	memory->gaps_epoch[size_class] = line->epoch;
-	return memory->gaps[size_class];
-}
-
-void sch__gaps_update(struct sch_line *line, uint32_t size_class, const struct sch_node *n,
-		      struct sch_gaps *all)
-{
-	struct sch_gaps *gaps = &all[n->rank];
-	struct sch_minimum least = sch__class_minimum(size_class);
-	uint32_t count = make_segments(line, &line->availability->gaps_view, &least, n, INT64_MAX);
+	uint32_t count = make_segments(line, view, least, n, INT64_MAX);
 	const struct segment *s = line->availability->segment;
+	struct sch_gaps gaps = {.first_usec = INT64_MAX, .last_usec = INT64_MAX};
 
-	all[line->st->node_count + n->rank / SCH_GAP_GROUP].first_usec = 0;
-	*gaps = (struct sch_gaps){.first_usec = INT64_MAX, .last_usec = INT64_MAX};
 	for (uint32_t i = 0; i < count; i++) {
-		bool in_gap = gaps->last_usec != INT64_MAX;
+		bool in_gap = gaps.last_usec != INT64_MAX;
 
 		if (s[i].enough && !in_gap) {
-			gaps->last_usec = s[i].from_usec;
-			gaps->first_usec = smaller(gaps->first_usec, s[i].from_usec);
+			gaps.last_usec = s[i].from_usec;
+			gaps.first_usec = smaller(gaps.first_usec, s[i].from_usec);
 		} else if (!s[i].enough && in_gap) {
-			gaps->longest_usec = larger(gaps->longest_usec, s[i].from_usec - gaps->last_usec);
-			gaps->last_usec = INT64_MAX;
+			gaps.longest_usec = larger(gaps.longest_usec, s[i].from_usec - gaps.last_usec);
+			gaps.last_usec = INT64_MAX;
 		}
 	}
-}
-
-void sch__gaps_init(struct sch_line *line, uint32_t size_class, uint32_t rank, struct sch_gaps *all)
-{
-	if (size_class < GPU_CLASSES && line->ends[rank] == line->cache->first[rank]) {
-		int64_t at_usec = larger(line->cache->gpus_usec[rank][size_class], line->now_usec);
-
-		all[rank] = (struct sch_gaps){.first_usec = at_usec, .last_usec = at_usec};
-		return;
-	}
-	/* Every slice computes each summary once. */
-	if (!line->epoch && line->setup_steps)
-		++*line->setup_steps;
-	sch__gaps_update(line, size_class, line->st->by_rank[rank], all);
-}
-
-void sch__gaps_merge(const struct sch_line *line, uint32_t group, struct sch_gaps *all)
-{
-	uint32_t nodes = line->st->node_count, first = group * SCH_GAP_GROUP;
-	struct sch_gaps merged = {.first_usec = INT64_MAX, .last_usec = INT64_MAX};
-
-	for (uint32_t rank = first; rank < first + SCH_GAP_GROUP && rank < nodes; rank++) {
-		merged.first_usec = smaller(merged.first_usec, all[rank].first_usec);
-		merged.longest_usec = larger(merged.longest_usec, all[rank].longest_usec);
-		merged.last_usec = smaller(merged.last_usec, all[rank].last_usec);
-	}
-	all[nodes + group] = merged;
+	return gaps;
 }

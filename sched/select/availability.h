@@ -72,31 +72,14 @@ const struct sch_offer *sch__node_offers(struct sch_line *line, const struct sch
 					 const struct sch_minimum *least, const struct sch_node *n,
 					 const struct sch_start_range *range, uint32_t *ret_count);
 
-/* When a node has enough for one size class, beside running jobs and the plans ahead. A cycle goes down the queue and
- * only adds to those, so a summary stays an upper bound for all later jobs. */
+/* The spans of time in which a node has enough. */
 struct sch_gaps {
-	int64_t first_usec;   /* the start of the first gap; 0: not computed yet */
+	int64_t first_usec;   /* the start of the first gap; INT64_MAX: none */
 	int64_t longest_usec; /* the length of the longest gap that ends */
 	int64_t last_usec;    /* the start of the gap that never ends; INT64_MAX: none */
 };
 
-/* So many consecutive ranks also have a common summary, which is a bound for each of theirs. */
-enum { SCH_GAP_GROUP = 16 };
-
-/* The summaries of a size class: by rank, and then those of the groups. NULL if they do not hold for VIEW. */
-struct sch_gaps *sch__class_gaps(struct sch_line *line, const struct sch_view *view, uint32_t size_class);
-/* Gives a node its first summary in ALL. That may leave out the plans, until a search finds that they matter. */
-void sch__gaps_init(struct sch_line *line, uint32_t size_class, uint32_t rank, struct sch_gaps *all);
-/* Computes that of N in ALL again, and discards that of its group. */
-void sch__gaps_update(struct sch_line *line, uint32_t size_class, const struct sch_node *n,
-		      struct sch_gaps *all);
-/* Computes the summary of a GROUP in ALL. It has none while one of its nodes has none. */
-void sch__gaps_merge(const struct sch_line *line, uint32_t group, struct sch_gaps *all);
-
-/* No job of that class and length can start on the node before this time. */
-static inline int64_t sch__first_gap(const struct sch_gaps *gaps, int64_t length_usec)
-{
-	return length_usec <= gaps->longest_usec ? gaps->first_usec : gaps->last_usec;
-}
+struct sch_gaps sch__node_gaps(struct sch_line *line, const struct sch_view *view,
+			       const struct sch_minimum *least, const struct sch_node *n);
 
 #endif

@@ -4,12 +4,13 @@
 #include "proto/base/min_max.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
+#include "sched/select/gaps.h"
 #include "sched/select/gpu_types.h"
 #include "sched/select/license_line.h"
 #include "sched/select/place.h"
 
 enum {
-	NODES_PER_STEP = 64,
+	NODES_PER_STEP = 16,
 	FAILURES_BEFORE_SKIP =
 	    8,		     /* then the search skips the times at which running jobs alone are in the way */
 	EARLY_TRY_NODES = 64 /* of very many nodes that become free at once, the first ones are tried first */
@@ -70,8 +71,8 @@ struct sweep {
 	const struct sch_search *search;
 	const struct sch_start_range *range;
 	struct sch_sweep_memory *memory;
-	struct sch_gaps *gaps;
-	uint32_t size_class, heap_count, offer_count;
+	struct sch_gap_tree *gaps; /* may be NULL */
+	uint32_t heap_count, offer_count;
 	struct sch_pick *pick;
 	uint32_t pick_count;
 	/* The offers that cover the present time of the sweep: */
@@ -110,59 +111,29 @@ static int64_t next_change(const struct sweep *w)
 	return w->heap_count ? w->memory->heap[0].at_usec : INT64_MAX;
 }
 
-static int64_t first_gap(struct sweep *w, struct sch_gaps *gaps, uint32_t rank, int64_t length_usec)
+static void add_cursor(void *arg, uint32_t rank, int64_t at_usec)
 {
-	if (!gaps[rank].first_usec)
-		sch__gaps_init(w->line, w->size_class, rank, gaps);
-	return sch__first_gap(&gaps[rank], length_usec);
-}
+	struct sweep *w = arg;
 
-/* NODES, which are the word at INDEX of a set, without the groups that have no gap in the range. */
-static uint64_t in_groups_with_gaps(const struct sweep *w, uint32_t index, uint64_t nodes)
-{
-	for (uint32_t bit = 0; bit < 64; bit += SCH_GAP_GROUP) {
-		uint64_t members = ((UINT64_C(1) << SCH_GAP_GROUP) - 1) << bit;
-		uint32_t group = (index * 64 + bit) / SCH_GAP_GROUP;
-
-		if (!(nodes & members))
-			continue;
-		const struct sch_gaps *gaps = &w->gaps[w->line->st->node_count + group];
-
-		if (!gaps->first_usec)
-			sch__gaps_merge(w->line, group, w->gaps);
-		if (gaps->first_usec && sch__first_gap(gaps, w->range->length_usec) >= w->range->before_usec)
-			nodes &= ~members;
-	}
-	return nodes;
+	w->memory->heap[w->heap_count++] =
+	    (struct cursor){.at_usec = MU_MAX(at_usec, w->range->from_usec), .rank = rank};
 }
 
 /* The range must not be empty. */
 static void collect_nodes(struct sweep *w)
 {
 	const struct sch_search *search = w->search;
-	const struct mu_bits *nodes = search->nodes, *required = search->required;
 	bool only_required = w->required_missing >= search->least->nodes_max;
-	/* The loop runs for every node and plan. These copies can stay in registers. */
-	struct sch_start_range range = *w->range;
-	struct sch_gaps *gaps = w->gaps;
+	const struct mu_bits *nodes = only_required ? search->required : search->nodes;
 
-	for (uint32_t i = 0; i < nodes->words; i++) {
-		uint64_t rest = nodes->word[i];
-
-		if (only_required)
-			rest &= i < required->words ? required->word[i] : 0;
-		if (gaps)
-			rest = in_groups_with_gaps(w, i, rest);
-		for (; rest; rest &= rest - 1) {
-			uint32_t rank = i * 64 + (uint32_t)__builtin_ctzll(rest);
-			int64_t at = gaps ? first_gap(w, gaps, rank, range.length_usec) : range.from_usec;
-
-			if (at < range.before_usec)
-				w->memory->heap[w->heap_count++] =
-				    (struct cursor){.at_usec = MU_MAX(at, range.from_usec), .rank = rank};
-		}
+	if (w->gaps && !only_required) {
+		sch__find_gaps(w->gaps, nodes, w->range, add_cursor, w);
+	} else {
+		for (uint32_t r = 0; (r = mu_bits_next(nodes, r)) != UINT32_MAX; r++)
+			if (mu_bits_test(search->nodes, r))
+				add_cursor(w, r, 0);
 	}
-	*w->line->steps += 1 + (w->line->st->node_count + 4 * w->heap_count) / NODES_PER_STEP;
+	*w->line->steps += 1 + w->heap_count / NODES_PER_STEP;
 }
 
 static void read_offers(struct sweep *w, struct cursor *c)
@@ -172,11 +143,9 @@ static void read_offers(struct sweep *w, struct cursor *c)
 	uint32_t count;
 
 	/* Most nodes that come up have got a plan since their summary was made. */
-	if (w->gaps && w->line->spans[c->rank]) {
-		sch__gaps_update(w->line, w->size_class, n, w->gaps);
-		if (sch__first_gap(&w->gaps[c->rank], w->range->length_usec) >= w->range->before_usec)
-			return;
-	}
+	if (w->gaps && w->line->spans[c->rank] &&
+	    sch__renew_gaps(w->gaps, n, w->range->length_usec) >= w->range->before_usec)
+		return;
 	const struct sch_offer *offer =
 	    sch__node_offers(w->line, w->search->view, w->search->least, n, w->range, &count);
 
@@ -194,7 +163,7 @@ static void read_offers(struct sweep *w, struct cursor *c)
 	w->offer_count += count;
 	c->offers_end = w->offer_count;
 	if (w->gaps && !w->line->spans[c->rank] && (!count || offer->from_usec > c->at_usec))
-		sch__gaps_update(w->line, w->size_class, n, w->gaps);
+		sch__renew_gaps(w->gaps, n, w->range->length_usec);
 }
 
 static void count_offer(struct sweep *w, const struct cursor *c, int sign)
@@ -433,7 +402,6 @@ int64_t sch__line_earliest(struct sch_line *line, const struct sch_search *searc
 			  .search = search,
 			  .range = &with_licenses,
 			  .memory = memory_of(line),
-			  .size_class = sch__size_class(search->least),
 			  .pick = pick,
 			  .required_missing = mu_bits_count(search->required),
 			  .unit = sch__leaf_unit(search->need, search->least),
@@ -442,7 +410,7 @@ int64_t sch__line_earliest(struct sch_line *line, const struct sch_search *searc
 	*ret_count = 0;
 	if (with_licenses.from_usec >= range->before_usec)
 		return 0;
-	w.gaps = sch__class_gaps(line, search->view, w.size_class);
+	w.gaps = sch__gap_tree(line, search->view, sch__size_class(search->least));
 	collect_nodes(&w);
 	if (w.heap_count < search->least->nodes)
 		return 0;

@@ -7,6 +7,7 @@
 #include "sched/gres/gpu_index.h"
 #include "sched/gres/gpu_shares.h"
 #include "proto/base/map_walk.h"
+#include "sched/select/cached_plans.h"
 #include "sched/select/gpu_select.h"
 #include "sched/select/gpu_types.h"
 #include "sched/select/license_line.h"
@@ -336,9 +337,10 @@ bool sch__has_choice_of_devices(const struct sch_need *need, const struct sch_no
 	return n->sharing && need->takes_all;
 }
 
-static bool same_use(const struct sch_pick *a, const struct sch_pick *b)
+bool sch__uses_the_same(const struct sch_need *need, const struct sch_pick *a, const struct sch_pick *b)
 {
-	return a->tasks == b->tasks && a->gpus == b->gpus && a->node->class == b->node->class && !a->node->sharing;
+	return !need->shape->total_count && a->tasks == b->tasks && a->gpus == b->gpus &&
+	       a->node->class == b->node->class && !a->node->sharing;
 }
 
 /* The room in which PLAN chooses its devices. It avoids those of other plans, unless it displaces them. */
@@ -368,9 +370,11 @@ static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const s
 		struct sch_pick *pick = &plan->pick[i];
 		const struct sch_node *n = pick->node;
 
-		if (sch__has_choice_of_devices(need, n))
+		if (draft->use)
+			s->use = draft->use[i];
+		else if (sch__has_choice_of_devices(need, n))
 			sch__use(need, pick, room_for_devices(line, plan, draft, pick), line->arena, &s->use);
-		else if (i && !need->shape->total_count && same_use(pick - 1, pick))
+		else if (i && sch__uses_the_same(need, pick - 1, pick))
 			s->use = s[-1].use;
 		else
 			sch__use(need, pick, n->sharing ? &n->room : &empty, line->arena, &s->use);
@@ -432,14 +436,18 @@ void sch__line_unplan_job(struct sch_line *line, const struct sch_job *job)
 		sch__line_unplan(line, plan);
 }
 
-static void load_plans_of(struct sch_line *line, const struct sch_job *j, const struct sch_need *need)
+/* NEED has the shape and partition of J. The rest is worked out only for a plan that has to choose its devices. */
+static void load_plans_of(struct sch_line *line, const struct sch_job *j, struct sch_need *need)
 {
-	const struct sch_cached_plan *cached = sch__cached_plans(line->st, j, line->arena);
+	const struct sch_cached_plan *cached = sch__cached_plans(line->st, j, need->part, line->arena);
 	struct sch_plan_draft draft = {.job = j, .need = need};
 
 	for (; cached; cached = cached->next) {
+		if (!cached->use && !need->topology)
+			sch__need(line->st, j->shape, need->part, j->who->uid, need);
 		draft.length_usec = cached->claim ? sch__claim_length(line->st, j, need->part)
 						  : sch__length(sch__job_limit_in(j, need->part));
+		draft.use = cached->use;
 		draft.start_usec = cached->start_usec;
 		draft.claim = cached->claim;
 		draft.pick = cached->pick;
@@ -469,7 +477,7 @@ static void load_plans(struct sch_line *line)
 	qsort(v, count, sizeof(*v), sch__by_queue_order);
 	for (uint32_t i = 0; i < count; i++) {
 		if (need.shape != v[i].job->shape || need.part != v[i].part)
-			sch__need(st, v[i].job->shape, v[i].part, v[i].job->who->uid, &need);
+			need = (struct sch_need){.shape = v[i].job->shape, .part = v[i].part};
 		load_plans_of(line, v[i].job, &need);
 	}
 }

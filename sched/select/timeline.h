@@ -80,6 +80,7 @@ struct sch_line {
 
 	/* Memory for answers: */
 	struct sch_availability *availability;
+	struct sch_gap_trees *gaps;
 	struct sch_sweep_memory *sweep;
 	struct sch_license_profile *licenses;
 	uint16_t *share_times;
@@ -138,6 +139,7 @@ struct sch_plan_draft {
 	uint32_t count;
 	bool claim;
 	bool is_kept;	 /* see sch_plan */
+	const struct sch_use *use; /* what it holds of each node, if that is known */
 	const struct sch_view *view; /* in which its place was found; NULL for a claim or a stored plan */
 };
 
@@ -181,6 +183,8 @@ const struct sch_line_order *sch__line_order(struct sch_line *line, const struct
 const struct sch_room *sch__line_room(const struct sch_overlay *window, const struct sch_node *n);
 /* Whether it depends on the other jobs which of N's devices a job gets. */
 bool sch__has_choice_of_devices(const struct sch_need *need, const struct sch_node *n);
+/* Whether a plan without such a choice holds as much of B as of A. */
+bool sch__uses_the_same(const struct sch_need *need, const struct sch_pick *a, const struct sch_pick *b);
 /* All moments after now at which something becomes free, ascending. */
 const int64_t *sch__line_moments(struct sch_line *line, uint32_t *ret_count);
 /* The next of them after AT; 0: none. */

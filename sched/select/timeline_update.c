@@ -42,14 +42,24 @@ static struct sch_free_gpus free_gpus(const struct sch_node *n)
 	return (struct sch_free_gpus){n->gpus > taken ? (uint32_t)(n->gpus - taken) : 0, shares};
 }
 
-static void reset_node(struct sch_timeline_cache *cache, const struct sch_node *n)
+static void reset_node(const struct sch_state *st, struct sch_timeline_cache *cache, const struct sch_node *n)
 {
 	struct sch_end_storage *s = &cache->storage[n->rank];
+	struct sch_end_storage now = {n, .class_key = n->class->key,
+				      .is_future = n->row->base_state == NODE_FUTURE,
+				      .is_usable = n->usable,
+				      .has_drained_gpus = mu_bits_test(&st->gpu_drained, n->rank)};
 	size_t each = sizeof(s->end[0]) + n->row->n_gres * sizeof(uint64_t) +
 		      (n->sharing ? n->sharing->gpu_count * sizeof(struct sch_gpu_load) : 0);
 
+	if (s->is_future != now.is_future || memcmp(&s->class_key, &now.class_key, sizeof now.class_key) != 0)
+		sch__timeline_cache_drop_answers(st);
+	if (s->is_usable != now.is_usable || s->has_drained_gpus || now.has_drained_gpus)
+		cache->node_states++;
 	free(s->end);
-	*s = (struct sch_end_storage){n, n->hold_count ? zeroed(n->hold_count, each) : NULL, 0};
+	*s = now;
+	s->end = n->hold_count ? zeroed(n->hold_count, each) : NULL;
+	cache->updated_by[n->rank] = cache->updates;
 	cache->first[n->rank] = NULL;
 	sch__occupants_reset(cache, n);
 	cache->gpus[n->rank] = free_gpus(n);
@@ -156,7 +166,7 @@ static void find_gpu_times(struct sch_timeline_cache *cache, const struct sch_no
 				free += e->use.gres[__builtin_ctzll(entries)];
 			at_usec = e->at_usec;
 		}
-		cache->gpus_usec[n->rank][i] = free > i ? at_usec : INT64_MAX;
+		cache->gpus_usec[i][n->rank] = free > i ? at_usec : INT64_MAX;
 	}
 }
 
@@ -165,8 +175,10 @@ static void rebuild_stale(const struct sch_state *st, struct sch_timeline_cache 
 	const struct mu_bits *stale = &cache->stale;
 	struct mu_map added = {0};
 
+	if (stale->words)
+		cache->updates++;
 	for (uint32_t r = mu_bits_next(stale, 0); r != UINT32_MAX; r = mu_bits_next(stale, r + 1))
-		reset_node(cache, st->by_rank[r]);
+		reset_node(st, cache, st->by_rank[r]);
 	for (uint32_t r = mu_bits_next(stale, 0); r != UINT32_MAX; r = mu_bits_next(stale, r + 1))
 		for (uint32_t i = 0; i < st->by_rank[r]->hold_count; i++) {
 			struct sch_job *j = st->by_rank[r]->hold[i].job;
@@ -192,7 +204,10 @@ static struct sch_timeline_cache *open_cache(const struct sch_state *st)
 	cache->node_count = st->node_count;
 	cache->first = zeroed(st->node_count + 1, sizeof(cache->first[0]));
 	cache->gpus = zeroed(st->node_count + 1, sizeof(cache->gpus[0]));
-	cache->gpus_usec = zeroed(st->node_count + 1, sizeof(cache->gpus_usec[0]));
+	cache->gpus_usec[0] = zeroed(st->node_count + 1, SCH_GPU_CLASSES * sizeof(int64_t));
+	for (int i = 1; i < SCH_GPU_CLASSES; i++)
+		cache->gpus_usec[i] = cache->gpus_usec[i - 1] + st->node_count;
+	cache->updated_by = zeroed(st->node_count + 1, sizeof(cache->updated_by[0]));
 	cache->occupants = zeroed(st->node_count + 1, sizeof(cache->occupants[0]));
 	cache->storage = zeroed(st->node_count + 1, sizeof(cache->storage[0]));
 	return cache;
@@ -210,27 +225,4 @@ const struct sch_timeline_cache *sch__timeline_update(const struct sch_state *st
 	cache->deferred = false;
 	rebuild_stale(st, cache);
 	return cache;
-}
-
-const struct sch_cached_plan *sch__cached_plans(const struct sch_state *st, const struct sch_job *j,
-						struct mu_arena *arena)
-{
-	struct mu_map *plans = &st->scratch->timeline->plans;
-	struct sch_cached_plan *first = mu_map_get_u64(plans, j->id);
-
-	if (first)
-		return first;
-	for (uint32_t i = sch__plan_count(j); i-- > 0;) {
-		Mu__TaskPlan row = sch__task_plan(j, i);
-		struct sch_pick *pick = NULL;
-		uint32_t count = sch__task_plan_picks(st, &row, arena, &pick);
-		struct sch_cached_plan *plan = zeroed(1, sizeof(*plan) + count * sizeof(*pick));
-
-		*plan = (struct sch_cached_plan){first, row.start_usec, row.claim, count};
-		if (count)
-			memcpy(plan->pick, pick, count * sizeof(*pick));
-		first = plan;
-	}
-	mu_map_put_u64(plans, j->id, first);
-	return first;
 }

@@ -6,8 +6,5 @@
 
 /* Brings the cache up to date. The result is valid until the state changes. */
 const struct sch_timeline_cache *sch__timeline_update(const struct sch_state *st);
-/* The plans of J, which has one. Their node names are resolved only once. The cache must be up to date. */
-const struct sch_cached_plan *sch__cached_plans(const struct sch_state *st, const struct sch_job *j,
-						struct mu_arena *arena);
 
 #endif

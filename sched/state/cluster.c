@@ -22,6 +22,7 @@
 #include "sched/state/power_index.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
+#include "sched/record/timeline_cache.h"
 #include "sched/needs/shape.h"
 #include "sched/state/topology.h"
 
@@ -291,6 +292,7 @@ struct sch_node *sch__node_near(const struct sch_state *st, const char *name, si
 void sch__part_derive(struct sch_state *st, struct sch_part *p)
 {
 	uint32_t cpus = 0, nodes = 0;
+	sch__timeline_cache_drop_answers(st);
 	mu_bits_free(&p->nodes);
 	uint32_t next = 0; /* Partitions mostly list their nodes in the order of the configuration. */
 	for (size_t i = 0; i < p->row->conf->n_node; i++) {

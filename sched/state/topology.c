@@ -1,5 +1,6 @@
 /* sched/state/topology.c: switches and blocks as the configuration draws them, by rank of nodes. Derived. */
 #include "proto/config/line_keys.h"
+#include "sched/record/timeline_cache.h"
 #include "sched/record/state.h"
 
 #include "proto/config/node_topology.h"
@@ -198,6 +199,7 @@ static void draw(struct sch_state *st, const Mu__TopologyConf *c, struct sch_top
 void sch__topology_derive(struct sch_state *st)
 {
 	int64_t wait_before = st->has_switches ? st->topology[0].switch_wait_sec : -1;
+	sch__timeline_cache_drop_answers(st);
 	sch__topology_free(st);
 	st->topology_count = (uint32_t)mu_topology_count(sch__conf(st));
 	st->topology = sch__alloc(st, st->topology_count * sizeof(st->topology[0]));

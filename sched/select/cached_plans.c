@@ -1,0 +1,85 @@
+/* sched/select/cached_plans.c: see cached_plans.h. */
+#include "sched/select/cached_plans.h"
+
+#include <stdlib.h>
+
+#include "sched/select/place.h"
+#include "sched/state/plan.h"
+
+static bool has_fixed_uses(const struct sch_need *need, const struct sch_pick *pick, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (pick[i].node->sharing || sch__has_choice_of_devices(need, pick[i].node))
+			return false;
+	return true;
+}
+
+/* One allocation has the plan, its picks, their uses, and the GRES counts of those. */
+static struct sch_cached_plan *new_plan(const struct sch_need *need, const struct sch_pick *pick,
+					uint32_t count, struct mu_arena *arena)
+{
+	static const struct sch_gres_room no_gres[SCH_GRES_PER_NODE];
+	const struct sch_room empty = {.gres = (struct sch_gres_room *)no_gres};
+	size_t bytes = sizeof(struct sch_cached_plan) + count * sizeof(*pick);
+	bool has_uses = count && has_fixed_uses(need, pick, count);
+
+	for (uint32_t i = 0; has_uses && i < count; i++)
+		bytes += sizeof(struct sch_use) + pick[i].node->row->n_gres * sizeof(uint64_t);
+	struct sch_cached_plan *plan = calloc(1, bytes);
+
+	if (!plan)
+		abort();
+	plan->count = count;
+	if (count)
+		memcpy(plan->pick, pick, count * sizeof(*pick));
+	if (!has_uses)
+		return plan;
+	plan->use = (struct sch_use *)(plan->pick + count);
+	uint64_t *gres = (uint64_t *)(plan->use + count);
+
+	for (uint32_t i = 0; i < count; gres += pick[i++].node->row->n_gres) {
+		if (i && sch__uses_the_same(need, &pick[i - 1], &pick[i]))
+			plan->use[i] = plan->use[i - 1];
+		else
+			sch__use(need, &pick[i], &empty, arena, &plan->use[i]);
+		plan->use[i].gres = memcpy(gres, plan->use[i].gres, pick[i].node->row->n_gres * sizeof(*gres));
+	}
+	return plan;
+}
+
+static bool is_current(const struct sch_state *st, const struct sch_job *j, const struct sch_cached_plan *plan)
+{
+	return plan->answers_dropped == st->scratch->timeline->answers_dropped &&
+	       plan->level == st->cluster->level &&
+	       memcmp(&plan->shape_key, &j->shape->key, sizeof plan->shape_key) == 0;
+}
+
+const struct sch_cached_plan *sch__cached_plans(const struct sch_state *st, const struct sch_job *j,
+						const struct sch_part *part, struct mu_arena *arena)
+{
+	struct sch_timeline_cache *cache = st->scratch->timeline;
+	struct sch_cached_plan *first = mu_map_get_u64(&cache->plans, j->id);
+	struct sch_need need;
+
+	if (first && is_current(st, j, first))
+		return first;
+	sch__timeline_cache_drop_plans(st, j);
+	sch__need(st, j->shape, part, j->who->uid, &need);
+	first = NULL;
+	for (uint32_t i = sch__plan_count(j); i-- > 0;) {
+		Mu__TaskPlan row = sch__task_plan(j, i);
+		struct sch_pick *pick = NULL;
+		uint32_t count = sch__task_plan_picks(st, &row, arena, &pick);
+		struct sch_cached_plan *plan = new_plan(&need, pick, count, arena);
+
+		plan->next = first;
+		plan->start_usec = row.start_usec;
+		plan->claim = row.claim;
+		plan->shape_key = j->shape->key;
+		plan->answers_dropped = cache->answers_dropped;
+		plan->level = st->cluster->level;
+		first = plan;
+	}
+	mu_map_put_u64(&cache->plans, j->id, first);
+	return first;
+}
