@@ -15,7 +15,7 @@ sched_src = files(
     'backfill/home_search.c', 'backfill/promotion.c', 'policy/homes.c', 'backfill/home_nodes.c',
     'backfill/quota_first.c', 'backfill/quota_order.c', 'backfill/rights.c',
     'backfill/class_walk.c', 'backfill/free_nodes.c', 'backfill/sleep.c', 'backfill/victim_nodes.c', 'backfill/witness.c',
-    'record/homes_cache.c', 'policy/homes_open.c', 'policy/tenant.c', 'select/occupants.c', 'state/job_class.c', 'backfill/table.c', 'policy/released_reclaim.c',
+    'record/homes_cache.c', 'policy/homes_open.c', 'policy/tenant.c', 'select/occupants.c', 'state/job_class.c', 'state/recent_changes.c', 'backfill/changes.c', 'backfill/table.c', 'policy/released_reclaim.c',
     'policy/released_overdraft.c', 'policy/released_node_use.c', 'policy/released_victims.c',
     'policy/borrowing.c', 'policy/quota_ledger.c', 'policy/quota_setup.c', 'policy/subset_sum.c', 'state/account_quota.c',
     'state/held_nodes.c',

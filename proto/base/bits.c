@@ -67,7 +67,7 @@ uint32_t mu_bits_count(const struct mu_bits *b)
 }
 
 /* The first set bit at or after FROM of the words, each xored with FLIP; UINT32_MAX when there is none. */
-static uint32_t scan(const struct mu_bits *b, uint32_t from, uint64_t flip)
+static inline uint32_t scan(const struct mu_bits *b, uint32_t from, uint64_t flip)
 {
 	uint32_t i = from / 64;
 	if (i >= b->words)

@@ -12,12 +12,14 @@ enum { MAX_HEIGHT = MU_MAP_MAX_HEIGHT };
 /* A walk fetches so much of each value ahead of its use: the longest walks are over jobs. */
 enum { CACHE_LINE = 64, PREFETCH_BYTES = 4 * CACHE_LINE };
 
+enum { HEAD_BYTES = 8 };
+
 struct mu_map_node {
 	struct mu_map_node *child[2];
 	void *value;
 	uint32_t len;
 	int32_t height;
-	uint8_t key[];
+	uint8_t key[]; /* filled up with zeros to HEAD_BYTES */
 };
 
 /* The way from the root to a node: each element is the link that leads to the next node. */
@@ -26,10 +28,26 @@ struct path {
 	int depth;
 };
 
-/* Keys are short, so a call of memcmp would cost more than the comparison. */
-static inline int compare(const uint8_t *a, size_t a_len, const struct mu_map_node *n)
+/* The first bytes of a key as a number, which decides most comparisons. */
+static inline uint64_t head_of(const uint8_t *key, size_t len)
 {
-	size_t common = a_len < n->len ? a_len : n->len, i = 0;
+	uint64_t head = 0;
+	if (len >= HEAD_BYTES)
+		return mu_get_be64(key);
+	if (len >= 4)
+		return (uint64_t)mu_get_be32(key) << 32 | (uint64_t)mu_get_be32(key + len - 4) << (64 - 8 * len);
+	for (size_t i = 0; i < len; i++)
+		head |= (uint64_t)key[i] << (56 - 8 * i);
+	return head;
+}
+
+/* Keys are short, so a call of memcmp would cost more than the comparison. */
+static inline int compare(uint64_t a_head, const uint8_t *a, size_t a_len, const struct mu_map_node *n)
+{
+	uint64_t head = mu_get_be64(n->key);
+	if (a_head != head)
+		return a_head < head ? -1 : 1;
+	size_t common = a_len < n->len ? a_len : n->len, i = HEAD_BYTES;
 	for (; i + 8 <= common; i += 8) {
 		uint64_t x = mu_get_be64(a + i), y = mu_get_be64(n->key + i);
 		if (x != y)
@@ -102,9 +120,10 @@ static void push(struct path *path, struct mu_map_node **link)
 static struct mu_map_node **descend(struct mu_map *map, const void *key, size_t len, struct path *path)
 {
 	struct mu_map_node **link = &map->root;
+	uint64_t head = head_of(key, len);
 	path->depth = 0;
 	while (*link) {
-		int c = compare(key, len, *link);
+		int c = compare(head, key, len, *link);
 		if (!c)
 			break;
 		push(path, link);
@@ -124,10 +143,11 @@ void *mu_map_put(struct mu_map *map, const void *key, size_t len, void *value)
 		(*link)->value = value;
 		return former;
 	}
-	struct mu_map_node *n = malloc(sizeof(*n) + len);
+	struct mu_map_node *n = malloc(sizeof(*n) + (len > HEAD_BYTES ? len : HEAD_BYTES));
 	if (!n)
 		abort();
 	*n = (struct mu_map_node){.value = value, .len = (uint32_t)len, .height = 1};
+	memset(n->key, 0, HEAD_BYTES);
 	if (len)
 		memcpy(n->key, key, len);
 	*link = n;
@@ -139,8 +159,9 @@ void *mu_map_put(struct mu_map *map, const void *key, size_t len, void *value)
 void *mu_map_get(const struct mu_map *map, const void *key, size_t len)
 {
 	const struct mu_map_node *n = map->root;
+	uint64_t head = head_of(key, len);
 	while (n) {
-		int c = compare(key, len, n);
+		int c = compare(head, key, len, n);
 		if (!c)
 			return n->value;
 		n = n->child[c > 0];
@@ -186,8 +207,9 @@ void *mu_map_seek(const struct mu_map *map, const void *key, size_t len, int aft
 		  size_t *ret_len)
 {
 	const struct mu_map_node *n = map->root, *found = NULL;
+	uint64_t head = key ? head_of(key, len) : 0;
 	while (n) {
-		int c = key ? compare(key, len, n) : -1;
+		int c = key ? compare(head, key, len, n) : -1;
 		if (c < 0 || (c == 0 && !after)) {
 			found = n;
 			n = n->child[0];

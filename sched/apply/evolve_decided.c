@@ -38,6 +38,7 @@
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/recent_changes.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
@@ -328,6 +329,7 @@ static void set_homes(struct sch_state *st, const Mu__HomesSet *set)
 	if (!j || !sch__lives(j) || j->attempt != set->attempt)
 		return;
 	sch__run_set_homes(j->run, set->homes);
+	sch__note_job_change(st, j);
 	sch__touch(st, &j->rec);
 }
 
@@ -413,10 +415,14 @@ static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 	if (!j || j->state != JOB_PENDING || !sch__waits(ev->st, j) || p->start_usec < 0)
 		return false;
 	bool stood = j->plan_start_usec > 0;
+	if (j->plan_claim)
+		sch__note_job_change(ev->st, j);
 	sch__plan_set(ev->st, j, p->start_usec, p->nodes, p->tasks, p->n_tasks, p->gpus, p->n_gpus);
 	sch__plan_set_gpus(ev->st, j, p->gpu_set, p->n_gpu_set);
 	sch__plan_set_detail(ev->st, j, p->detail);
 	j->plan_claim = p->claim && p->start_usec;
+	if (j->plan_claim)
+		sch__note_job_change(ev->st, j);
 	sch__touch(ev->st, &j->rec);
 	const struct sch_part *part = p->start_usec ? sch__plan_part(ev->st, j) : NULL;
 	if (part && sch__plan_lends(ev->st, j, part, p->start_usec) && sch__plan_binds(ev->st, j, p->start_usec))
@@ -591,11 +597,12 @@ int sch__evolve_decided(struct sch_ev *ev)
 	bool changes_runs = d->n_start || d->n_stop || d->n_preempt || d->n_resume || d->n_lost;
 	changes_runs = sch__services_decided(ev, d) || changes_runs;
 	mu_map_clear(&outdated.preemptors);
+	sch__changes_decided(ev->st, d);
 	hand_over(ev, d);
 	if (outdated.is_met) {
 		sch__wake(ev->st);
 	} else if (moved) {
-		sch__wake(ev->st);
+		sch__wake_for_changes(ev->st);
 		if (!changes_runs)
 			limit_self_wakes(ev->st, d, wake);
 	} else if (c->starts_void == starts_void && !changes_runs) { /* Reasons and first plans change nothing for the next pass. */

@@ -84,6 +84,15 @@ struct sch_suspended {
 	bool only_keep_cpus; /* none resumes, because the cycle is a preview */
 };
 
+/* See changes.h. */
+struct sch_cycle_changes {
+	bool are_known;	 /* since the last cycle */
+	bool are_listed; /* for the next one */
+	struct mu_bits nodes;
+	uint64_t line_changes; /* of the timeline, that NODES has */
+	struct sch_list restless;
+};
+
 enum { SCH_NOTED_WORDS = 64 };
 
 struct sch_cycle {
@@ -137,6 +146,9 @@ struct sch_cycle {
 	struct sch_plan_bounds *bounds;
 	struct sch_limit_guard *guard;
 	struct sch_observer *observer; /* see observer.h; may be NULL */
+
+	struct sch_cycle_changes changes;
+	bool head_rests; /* its visit has found that */
 
 	/* See sleep.h: */
 	bool settled, was_settled, has_new_stops;

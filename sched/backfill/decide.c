@@ -11,6 +11,7 @@
  * Before a job that counts under a limit starts, the slice walks the jobs ahead of it to find the protected ones. It does so once,
  * and examines one job of each association, QOS and request. */
 #include "sched/apply/evolve_resv.h"
+#include "sched/backfill/changes.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/expiry.h"
 #include "sched/backfill/idle_gpus.h"
@@ -130,6 +131,7 @@ static bool walk_queues(struct sch_cycle *c)
 			return false;
 		sch__pass_visited(c, q);
 	}
+	sch__pass_rest_asleep(c);
 	sch__resume_ahead_of(c, &behind_all);
 	return true;
 }
@@ -158,7 +160,8 @@ static bool schedule(struct sch_cycle *c)
 	if (sch__work_pauses_starts(c->st) || sch__resv_replace_due(c->st))
 		return true;
 
-	/* 2. Take stock: what is new, which jobs have plans, and what is promised. */
+	/* 2. Take stock: what has changed, which jobs have plans, and what is promised. */
+	sch__changes_open(c);
 	sch__find_new_jobs(c);
 	sch__plan_bounds_open(c);
 	sch__charge_resuming_jobs(c);
@@ -265,6 +268,7 @@ Mu__Decided *sch__decide_observed(const struct sch_state *st, uint32_t budget_st
 		hand_over(&c, decision);
 	sch__decide_homes(&c);
 	write_lists(&c, decision);
+	sch__write_changes(&c, decision);
 	if (observer && observer->finished)
 		observer->finished(&c);
 	sch__cycle_close(&c);

@@ -1,6 +1,7 @@
 /* sched/backfill/planning.c: see planning.h. */
 #include "sched/backfill/planning.h"
 
+#include "sched/backfill/changes.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/fold.h"
 #include "sched/backfill/limit_guard.h"
@@ -31,6 +32,8 @@ struct planning {
 	bool changed;
 	bool preempts_in_place; /* it searches without preemption, but its plans may count on it */
 	bool was_limited;	/* see sch_start_search */
+	bool rests;		/* only the changed nodes can make a difference to its plan */
+	bool is_earliest;	/* no nodes have room before its plan */
 	struct sch_limit_line *limits;
 	struct sch_limit_needs *needs;
 };
@@ -170,6 +173,8 @@ static bool stands(const struct planning *p, const struct sch_view *job_view, co
 	struct sch_view view = *job_view;
 	struct sch_search search = {.need = &request->need, .nodes = &request->nodes, .view = &view};
 
+	if (p->rests && !sch__has_changed_node(p->c, plan))
+		return true;
 	view.except = plan;
 	/* Where the preempted jobs are slow, a claim comes late: then the other plans move, not this one. */
 	if (plan->claim) {
@@ -296,14 +301,25 @@ static void add(struct planning *p, const struct sch_view *view, int64_t start_u
 		p->c->settled = false;
 }
 
+static bool may_start_sooner(const struct planning *p, const struct sch_view *view, const struct sch_plan *plan)
+{
+	struct sch_search search = {&p->request->need, &p->request->least, &p->request->nodes, .view = view};
+	struct sch_start_range range = {p->c->now_usec + 1, plan->start_usec, p->length_usec};
+
+	return !p->rests || sch__line_offers_any(p->c->line, &search, &range, sch__changed_nodes(p->c));
+}
+
 static void improve(struct planning *p, struct sch_plan *plan)
 {
 	struct sch_view view = p->view;
+	uint64_t failures = p->c->line->failed_selections;
 	uint32_t count = 0;
+	int64_t start = 0;
 
 	view.except = plan;
-	int64_t start = plan->claim ? 0 : find_start(p, &view, p->c->now_usec + 1, plan->start_usec, &count);
-
+	if (!plan->claim && may_start_sooner(p, &view, plan))
+		start = find_start(p, &view, p->c->now_usec + 1, plan->start_usec, &count);
+	p->is_earliest = !plan->claim && !p->was_limited && p->c->line->failed_selections == failures;
 	if (!start) {
 		keep(p, plan);
 		return;
@@ -489,6 +505,7 @@ static void count_on_preemption(struct planning *p)
 	mu_bits_copy(&nodes, &p->request->nodes);
 	mu_bits_and(&nodes, &lower->nodes);
 	with_victims.nodes = nodes;
+	p->rests = false;
 	sch__assume_preemption(c->line, &c->journal, p->job, &with_victims);
 }
 
@@ -500,7 +517,7 @@ static void finish(const struct planning *p)
 		sch__note_planned_ahead(p->c, p->q, p->job, p->kept);
 }
 
-void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+bool sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec,
 		   enum sch_occasion occasion)
 {
@@ -511,14 +528,15 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 	/* The timeline knows how many cores a reservation holds, but not which. */
 	if (!(sch__plans_in(c, q, job) || plans.claims) || (resv && resv->part_count)) {
 		sch__drop_plans(c, q, job);
-		return;
+		return false;
 	}
 	if (!is_here && (plans.claims || !sch__may_add_plan(c, q, job, &request->nodes)))
-		return;
+		return false;
 	struct planning p = planning_of(c, q, job, request, resv, &needs);
 	uint32_t wanted = sch__plans_wanted(c, job);
 	size_t trial = sch__journal_begin(&c->journal);
 
+	p.rests = occasion == SCH_HAS_RESTED;
 	/* A job preempts no more for a claim, so that has to stand by itself. */
 	if (occasion != SCH_MAY_NOT_PREEMPT && !has_lost_a_claim(&p))
 		count_on_preemption(&p);
@@ -533,6 +551,7 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 		extend(&p, wanted);
 	sch__journal_rollback(&c->journal, trial);
 	finish(&p);
+	return p.is_earliest;
 }
 
 bool sch__would_get_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,

@@ -10,13 +10,14 @@
 
 enum sch_occasion {
 	SCH_WAITS_FOR_NODES,
+	SCH_HAS_RESTED,	     /* the same for a resting job; see changes.h */
 	SCH_MAY_NOT_PREEMPT, /* it has victims now, but a limit keeps it from preempting them */
 	SCH_WAITS_FOR_LIMIT  /* an array then gets no further plans */
 };
 
 /* Keeps, improves or makes the plans of JOB, the head of Q, and counts them as ahead. None begins before
- * FROM_USEC, which may be 0. */
-void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+ * FROM_USEC, which may be 0. True if it had a plan, and no nodes have room for it before the one that it has now. */
+bool sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec,
 		   enum sch_occasion occasion);
 /* Whether that would give JOB, which has no plan, one. Takes nothing. */

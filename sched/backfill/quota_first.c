@@ -1,6 +1,7 @@
 /* sched/backfill/quota_first.c: see quota_first.h. */
 #include "sched/backfill/quota_first.h"
 
+#include "sched/backfill/changes.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/kept_places.h"
 #include "sched/backfill/lower_jobs.h"
@@ -204,7 +205,21 @@ struct round {
 	uint64_t version;	      /* changes when the classes wake */
 	size_t replicas_served;	      /* of sch__missing_replicas */
 	struct mu_bits with_new_jobs; /* leaves, by index */
+	const struct mu_bits *changed; /* likewise; NULL: all may have */
 };
+
+/* A new job can change who waits for its own account's homes. Any account may gain by what the slice frees. */
+static bool is_awake(const struct round *round, const struct sch_quota_holder *leaf)
+{
+	const struct sch_cycle *c = round->c;
+
+	if (mu_bits_test(&round->with_new_jobs, leaf->index))
+		return true;
+	if (c->settled)
+		return false;
+	return !round->changed || c->freed.limits || c->decision.preemptions.count ||
+	       mu_bits_test(round->changed, leaf->index);
+}
 
 /* Whether JOB, and so its whole class, can have the standing of ROUND in Q. */
 static bool takes_part(const struct round *round, const struct sch_queue *q, const struct sch_job *job)
@@ -212,10 +227,7 @@ static bool takes_part(const struct round *round, const struct sch_queue *q, con
 	struct sch_cycle *c = round->c;
 	const struct sch_quota_holder *leaf = sch__ledger_leaf(c->ledger, job);
 
-	/* A new job can change who waits for its own account's homes. */
-	if (c->settled && !mu_bits_test(&round->with_new_jobs, leaf->index))
-		return false;
-	if (sch__rare(job)->resv_want || !has_turn_in(c, job, q->part))
+	if (!is_awake(round, leaf) || sch__rare(job)->resv_want || !has_turn_in(c, job, q->part))
 		return false;
 	if (round->kind == SCH_IN_PLACE_OF_LOWER && job->shape->part_count == 1)
 		return sch__has_lower_jobs(c, job, q->part);
@@ -394,9 +406,9 @@ static bool serve_missing_replicas(struct round *round, struct sch_rank next)
 
 /* The jobs that are left in KEPT take their turns, too. False if the slice has ended first. */
 static bool serve_in_queue_order(struct sch_cycle *c, enum sch_standing_kind kind,
-				 struct sch_kept_places *kept)
+				 const struct mu_bits *changed_leaves, struct sch_kept_places *kept)
 {
-	MU_CLEANUP(round_done) struct round round = {.c = c, .kind = kind};
+	MU_CLEANUP(round_done) struct round round = {.c = c, .kind = kind, .changed = changed_leaves};
 
 	round_open(&round);
 	for (uint32_t queue; (queue = next_queue(&round)) != UINT32_MAX;) {
@@ -425,6 +437,7 @@ static bool is_possible(const struct sch_cycle *c, enum sch_standing_kind kind)
 bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news)
 {
 	MU_CLEANUP(sch__kept_places_done) struct sch_kept_places kept;
+	MU_CLEANUP(mu_bits_free) struct mu_bits leaves = {0};
 
 	sch__kept_places_init(c, &kept);
 	c->setup = c->steps;
@@ -435,8 +448,10 @@ bool sch__serve_within_quotas(struct sch_cycle *c, bool has_news)
 	/* Stops and lost nodes change what accounts have borrowed. */
 	if (c->decision.stops.count || c->decision.lost.count || sch__cycle_is_full(c))
 		return false;
+	const struct mu_bits *changed = sch__find_changed_leaves(c, &leaves) ? &leaves : NULL;
+
 	for (enum sch_standing_kind kind = SCH_WITHIN_OWN_QUOTA; kind < SCH_BEYOND_QUOTA; kind++)
-		if (is_possible(c, kind) && !serve_in_queue_order(c, kind, &kept))
+		if (is_possible(c, kind) && !serve_in_queue_order(c, kind, changed, &kept))
 			return false;
 	return !c->decision.preemptions.count;
 }

@@ -1,7 +1,7 @@
 /* sched/backfill/sleep.c: see sleep.h. */
 #include "sched/backfill/sleep.h"
 
-#include "proto/base/min_max.h"
+#include "sched/backfill/changes.h"
 #include "sched/backfill/free_nodes.h"
 #include "sched/backfill/idle_trial.h"
 #include "sched/backfill/memo.h"
@@ -14,6 +14,7 @@
 #include "sched/state/job_class.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/recent_changes.h"
 #include "sched/state/resv_index.h"
 
 /* ---- settled cycles ---- */
@@ -21,10 +22,9 @@
 static bool only_jobs_have_come(const struct sch_state *st)
 {
 	const Mu__ClusterRow *cluster = st->cluster;
-	int64_t resolution = MU_MAX(st->config.bf_resolution_usec, SCH_USEC);
-	bool window_has_moved = cluster->now_usec / resolution != cluster->examined_usec / resolution;
 
-	if (!st->config.backfill || cluster->cursor || !cluster->examined_pos || window_has_moved)
+	if (!st->config.backfill || cluster->cursor || !cluster->examined_pos ||
+	    sch__review_is_due(st, cluster->now_usec))
 		return false;
 	/* A new job also brings the limits of minutes up to date. They count whole seconds. */
 	if (st->accounts.timed && cluster->limits_usec / SCH_USEC != cluster->examined_usec / SCH_USEC)
@@ -63,12 +63,14 @@ void sch__find_new_jobs(struct sch_cycle *c)
 	c->settled = sch__takes_shortcuts(c->st) && !c->decision.bytes && only_jobs_have_come(c->st) &&
 		     !new_jobs_change_shares(c);
 	c->was_settled = c->settled;
-	for (struct sch_queue *q = c->queue; c->settled && q < c->queue + c->queue_count; q++) {
+	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++) {
+		if (!c->settled && !(c->changes.are_known && c->ledger))
+			return;
 		mu_map_walk_from_u64(&walk, &q->part->classes, 0);
 		for (const struct sch_job_class *class; (class = mu_map_walk_next_u64(&walk, &key));) {
 			if (class->key.reason != REASON_None)
 				continue;
-			q->new_jobs += (uint32_t) class->jobs.count;
+			q->new_jobs += c->settled ? (uint32_t) class->jobs.count : 0;
 			sch__list_add(c, &c->new_classes, class->first);
 		}
 		c->new_jobs_left += q->new_jobs;
@@ -257,6 +259,7 @@ bool sch__pass_sleeping(struct sch_cycle *c, struct sch_queue *q)
 
 	c->steps++;
 	if (is_unchanged(c, job) && !head_may_gain_plan(c, q)) {
+		sch__note_passed_asleep(c, job);
 		sch__recall_head(c, q);
 		return true;
 	}
@@ -273,6 +276,8 @@ void sch__pass_visited(struct sch_cycle *c, struct sch_queue *q)
 	const struct sch_job *job = q->walk.head;
 	struct sch_class_turn *turn = q->walk.turn;
 
+	sch__note_passed(c, job, c->head_rests);
+	c->head_rests = false;
 	if (job->reason == REASON_None && c->new_jobs_left)
 		c->new_jobs_left--;
 	if (turn && !job->plan_start_usec) {
@@ -281,6 +286,18 @@ void sch__pass_visited(struct sch_cycle *c, struct sch_queue *q)
 		turn->is_judged = false;
 	}
 	sch__walk_advance(&q->walk);
+}
+
+void sch__pass_rest_asleep(struct sch_cycle *c)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	if (!sch__all_sleep(c))
+		return;
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));)
+		sch__note_passed_asleep(c, job);
 }
 
 /* The first key in Q that the cycle has not passed. */

@@ -22,6 +22,8 @@ bool sch__all_sleep(const struct sch_cycle *c);
 bool sch__pass_sleeping(struct sch_cycle *c, struct sch_queue *q);
 /* Passes the head of Q after its visit. */
 void sch__pass_visited(struct sch_cycle *c, struct sch_queue *q);
+/* Call this when the walk has ended, which in a settled cycle may be before the last job. */
+void sch__pass_rest_asleep(struct sch_cycle *c);
 /* Wakes the classes behind c->at that may need what has been freed since the last call. */
 void sch__wake_classes(struct sch_cycle *c);
 

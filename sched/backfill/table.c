@@ -20,11 +20,9 @@ static uint64_t hash_of(const uint64_t *key, size_t words)
 {
 	uint64_t hash = 0;
 
-	for (size_t i = 0; i < words; i++) {
-		hash = (hash ^ key[i]) * UINT64_C(0x9e3779b97f4a7c15);
-		hash ^= hash >> 32;
-	}
-	return hash;
+	for (size_t i = 0; i < words; i++)
+		hash = ((hash << 32 | hash >> 32) ^ key[i]) * UINT64_C(0x9e3779b97f4a7c15);
+	return hash << 32 | hash >> 32;
 }
 
 /* The slot that has KEY, or else the free one where it belongs. */

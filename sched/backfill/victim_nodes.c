@@ -543,6 +543,35 @@ bool sch__has_room_beside_plans(struct sch_cycle *c, const struct sch_victim_sea
 	return found >= w.least->nodes;
 }
 
+static uint64_t word_at(const struct mu_bits *bits, uint32_t index)
+{
+	return index < bits->words ? bits->word[index] : 0;
+}
+
+bool sch__any_has_room(struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request,
+		       const struct sch_view *view, int64_t until_usec, const struct mu_bits *nodes)
+{
+	uint32_t size_class = sch__size_class(&request->least), looks = 0;
+	struct window w;
+	bool found = false;
+
+	preemptor_init(c, job, request->need.part, SCH_LOWER_JOBS, &w.p);
+	w.least = &request->least;
+	w.view = view;
+	w.until_usec = until_usec;
+	const struct mu_bits *unknown = unknown_nodes(c), *common = &offers_for(&w.p, ANYWHERE, size_class)->nodes;
+	const struct mu_bits *own = w.p.homes ? &offers_for(&w.p, AT_HOME, size_class)->nodes : common;
+
+	for (uint32_t i = 0; i < common->words && !found; i++) {
+		uint64_t rest = (word_at(nodes, i) & (common->word[i] | own->word[i])) | word_at(unknown, i);
+
+		for (rest &= word_at(&request->nodes, i); rest && !found; rest &= rest - 1, looks++)
+			found = has_room_throughout(&w, i * 64 + (uint32_t)__builtin_ctzll(rest));
+	}
+	c->steps += looks / NODES_PER_STEP;
+	return found;
+}
+
 /* ---- the cheapest nodes ---- */
 
 /* The nodes of one leaf switch or block that wait for their group to be complete. */

@@ -19,6 +19,10 @@ bool sch__nodes_without_victims(struct sch_cycle *c, const struct sch_job *job,
 bool sch__has_room_beside_plans(struct sch_cycle *c, const struct sch_victim_search *search,
 				const struct sch_view *view, int64_t until_usec);
 
+/* The same for one of NODES, or of those whose jobs this slice has changed, and the victims of PreemptType. */
+bool sch__any_has_room(struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request,
+		       const struct sch_view *view, int64_t until_usec, const struct mu_bits *nodes);
+
 /* The jobs that PreemptType may let a job preempt, and that no quota guarantees anything. */
 struct sch_lower_jobs {
 	uint64_t count; /* once for each of their nodes */

@@ -1,7 +1,9 @@
 /* sched/backfill/visit.c: see visit.h. */
 #include "sched/backfill/visit.h"
 
+#include "sched/backfill/changes.h"
 #include "sched/backfill/charges.h"
+#include "sched/backfill/gap_fill.h"
 #include "sched/backfill/held_limits.h"
 #include "sched/backfill/het_schedule.h"
 #include "sched/backfill/home_search.h"
@@ -38,6 +40,9 @@ struct visit {
 	bool is_refused;   /* a limit has kept it from preempting */
 	bool frees_limits; /* as in sch_victim_search */
 	bool is_trial;	   /* it stands for its class, and only asks whether it has victims */
+	bool is_at_turn;   /* in the queue */
+	bool rests;	   /* see changes.h */
+	bool lacks_room;   /* it rests, and no changed node has room now, even without its victims */
 	bool is_shortened; /* it looks for victims with its --time-min */
 };
 
@@ -100,6 +105,30 @@ static enum sch_outcome place_on_other_kinds(struct visit *v)
 	return SCH_FITS;
 }
 
+static void look_at_changed_nodes(struct visit *v)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+	struct sch_view view = {.rank = sch__rank(c->st, job, v->q->part), .group = job->id};
+
+	v->rests = sch__rests(c, job, v->p.request);
+	if (!v->rests)
+		return;
+	if (sch__is_gap_filler(c->st, job, v->q->part))
+		view.plans = SCH_SEE_CLAIMS;
+	v->lacks_room = !sch__any_has_room(c, job, v->p.request, &view, c->now_usec + length_of(v),
+					   sch__changed_nodes(c));
+}
+
+static enum sch_outcome place_request(struct visit *v)
+{
+	if (v->obstacle)
+		return place_with_group(v);
+	if (v->is_at_turn)
+		look_at_changed_nodes(v);
+	return v->lacks_room ? SCH_NO_ROOM : sch__place(v->c, v->scope, &v->p);
+}
+
 /* Looks for a place now, and takes nothing. */
 static enum sch_outcome place(struct visit *v)
 {
@@ -111,7 +140,7 @@ static enum sch_outcome place(struct visit *v)
 	if (!v->obstacle || limits_nodes(v->obstacle)) {
 		v->p.request = sch__scope_request(c, v->scope, v->p.job, v->q->part);
 		if (!v->p.request->reason && has_job_id(c, v->p.job))
-			outcome = v->obstacle ? place_with_group(v) : sch__place(c, v->scope, &v->p);
+			outcome = place_request(v);
 	}
 	if (outcome == SCH_OVER_LIMIT && sch__is_quota_reason(v->p.reason) && !v->scope->rights.goes_first)
 		outcome = place_on_other_kinds(v);
@@ -396,7 +425,7 @@ static bool preempt(struct visit *v)
 	struct sch_cycle *c = v->c;
 	const struct sch_job *job = v->p.job;
 
-	if (!may_preempt_lower_jobs(v))
+	if (v->lacks_room || !may_preempt_lower_jobs(v))
 		return false;
 	enum sch_preemption last = SCH_CLAIMED;
 
@@ -613,6 +642,13 @@ static void plan(struct visit *v, int64_t from_usec, enum sch_occasion occasion)
 	sch__plan_job(v->c, v->q, v->p.job, v->p.request, v->p.resv, from_usec, occasion);
 }
 
+/* For a job that has no room now. */
+static void plan_for_room(struct visit *v)
+{
+	v->c->head_rests = sch__plan_job(v->c, v->q, v->p.job, v->p.request, v->p.resv, 0,
+					 v->rests ? SCH_HAS_RESTED : SCH_WAITS_FOR_NODES);
+}
+
 /* For a job that has nodes, but has to leave a limit or quota to a job ahead. */
 static void plan_deferred(struct visit *v)
 {
@@ -634,7 +670,7 @@ static void wait_for_nodes(struct visit *v, enum sch_outcome outcome)
 	else if (v->is_refused && c->st->config.backfill)
 		plan(v, 0, SCH_MAY_NOT_PREEMPT);
 	else if (!behind || c->st->config.backfill || sch__cycle_plans(c, job).claims)
-		plan(v, 0, SCH_WAITS_FOR_NODES);
+		plan_for_room(v);
 	else
 		sch__drop_plans(c, v->q, job);
 	sch__wait_for_nodes(c, job, v->p.request, v->p.resv);
@@ -832,7 +868,7 @@ static bool keeps_to_claims(const struct visit *v, enum sch_outcome outcome)
 static bool visit_task(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
 		       const struct sch_job *job)
 {
-	struct visit visit = {.c = c, .q = q, .scope = scope, .p.job = job}, *v = &visit;
+	struct visit visit = {.c = c, .q = q, .scope = scope, .p.job = job, .is_at_turn = true}, *v = &visit;
 
 	c->steps += STEPS_PER_VISIT;
 	if (job->het_count)

@@ -11,6 +11,7 @@
 #include "sched/job/rank_order.h"
 #include "sched/state/account_quota.h"
 #include "sched/state/node_test.h"
+#include "sched/state/recent_changes.h"
 #include "sched/state/topology.h"
 #include "sched/job/mail.h"
 #include "sched/job/preempt.h"
@@ -186,7 +187,7 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_
 	if (!sch__since(ev->st, SCH_LEVEL_NODE_VERDICTS))
 		sch__restart_weigh(ev, j);
 	if (ev->st->plans.count)
-		sch__wake(ev->st); /* Plans counted on its limit. */
+		sch__wake_for_job(ev->st, j); /* Plans counted on its limit. */
 }
 
 void sch__job_move_end(struct sch_state *st, struct sch_job *j, int64_t end_usec)

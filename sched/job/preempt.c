@@ -22,6 +22,7 @@
 #include "sched/state/idle_brake.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/recent_changes.h"
 #include "sched/state/work.h"
 
 enum { PROTECTED_RECLAIMS_MAX = 7 };
@@ -179,7 +180,7 @@ static void give_way(struct sch_ev *ev, struct sch_job *j, const Mu__Preempt *p)
 		sch__job_suspend(ev, j);
 		return;
 	}
-	sch__wake(ev->st); /* It ends sooner than plans knew. */
+	sch__wake_for_job(ev->st, j); /* It ends sooner than plans knew. */
 	sch__due_clear(ev->st, j);
 	j->run->preempt_end_usec = ev->now + p->grace_sec * SCH_USEC;
 	sch__due_set(ev->st, j);
@@ -261,7 +262,7 @@ static void set_reclaim(struct sch_state *st, struct sch_job *j, struct sch_recl
 		sch__due_set(st, m);
 		sch__touch(st, &m->rec);
 	}
-	sch__wake(st);
+	sch__wake_for_job(st, j);
 }
 
 static void reclaim_now(struct sch_ev *ev, struct sch_job *j, struct sch_reclaim reclaim)

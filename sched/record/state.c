@@ -173,11 +173,25 @@ void sch__wake_for_new_job(struct sch_state *st)
 		st->cluster->limits_usec = st->cluster->now_usec;
 }
 
-void sch__wake(struct sch_state *st)
+void sch__wake_for_changes(struct sch_state *st)
 {
 	sch__wake_for_new_job(st);
 	if (!st->loading && sch__since(st, SCH_LEVEL_PLANS))
 		SCH_SET(st->cluster, change_pos, st->wake_pos);
+}
+
+void sch__note_wide_change(struct sch_state *st)
+{
+	if (st->loading || !sch__since(st, SCH_LEVEL_RECENT_CHANGES))
+		return;
+	SCH_SET(st->cluster, wide_change_pos, st->cluster->entries + 1);
+	st->cluster->n_change = st->cluster->n_change_entry = 0;
+}
+
+void sch__wake(struct sch_state *st)
+{
+	sch__note_wide_change(st);
+	sch__wake_for_changes(st);
 }
 
 void sch__pair_key(uint8_t key[12], int64_t moment, uint32_t id)

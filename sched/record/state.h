@@ -278,6 +278,9 @@ void sch__jobs_remove(struct sch_state *st, const struct sch_job *j);
 struct sch_node *sch__node(const struct sch_state *st, const char *name);
 struct sch_part *sch__part(const struct sch_state *st, const char *name);
 void sch__wake(struct sch_state *st);
+/* Its two halves; see sched/state/recent_changes.h. The second asks for a cycle for the changes that are noted already. */
+void sch__note_wide_change(struct sch_state *st);
+void sch__wake_for_changes(struct sch_state *st);
 /* The same where a job has entered the queue and nothing else has changed, so the cycle may skip the other jobs. */
 void sch__wake_for_new_job(struct sch_state *st);
 void sch__pair_key(uint8_t key[12], int64_t moment, uint32_t id);

@@ -3,7 +3,8 @@
 
 #include "proto/base/min_max.h"
 
-enum { FAN_OUT_BITS = 3, FAN_OUT = 1 << FAN_OUT_BITS, LEVELS_MAX = 12, GROUPS_PER_STEP = 2 };
+enum { FAN_OUT_BITS = 3, FAN_OUT = SCH_GAP_FAN_OUT, LEVELS_MAX = 12 };
+_Static_assert(FAN_OUT == 1 << FAN_OUT_BITS, "a group has all ranks with the same higher bits");
 
 struct sch_gap_tree {
 	struct sch_line *line;
@@ -93,65 +94,67 @@ struct sch_gap_tree *sch__gap_tree(struct sch_line *line, const struct sch_view 
 	return tree;
 }
 
-struct descent {
-	struct sch_gap_tree *tree;
-	const struct mu_bits *nodes;
-	int64_t before_usec, length_usec;
-	void (*found)(void *arg, uint32_t rank, int64_t from_usec);
-	void *arg;
-	uint32_t groups; /* that it has looked at */
-};
-
 /* The summary at INDEX of LEVEL, which is above 0. The depth of the recursion is that of the tree. */
 /* NOLINTNEXTLINE(misc-no-recursion) */
-static void bring_up_to_date(struct descent *d, uint32_t level, uint32_t index)
+static void bring_up_to_date(struct sch_gap_tree *tree, uint32_t level, uint32_t index)
 {
-	struct sch_gaps *below = d->tree->level[level - 1] + (size_t)index * FAN_OUT, merged = no_gaps;
+	struct sch_gaps *below = tree->level[level - 1] + (size_t)index * FAN_OUT, merged = no_gaps;
 
 	for (uint32_t i = 0; i < FAN_OUT; i++) {
 		if (!below[i].first_usec)
-			bring_up_to_date(d, level - 1, index * FAN_OUT + i);
+			bring_up_to_date(tree, level - 1, index * FAN_OUT + i);
 		merged.first_usec = MU_MIN(merged.first_usec, below[i].first_usec);
 		merged.longest_usec = MU_MAX(merged.longest_usec, below[i].longest_usec);
 		merged.last_usec = MU_MIN(merged.last_usec, below[i].last_usec);
 	}
-	d->tree->level[level][index] = merged;
+	tree->level[level][index] = merged;
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion) */
-static void search_group(struct descent *d, uint32_t level, uint32_t group)
+struct sch_gap_part sch__all_gaps(const struct sch_gap_tree *tree)
 {
-	uint32_t first = group * FAN_OUT;
-	const struct sch_gaps *gaps = d->tree->level[level];
+	return (struct sch_gap_part){.level = tree->levels};
+}
 
-	d->groups++;
+uint32_t sch__divide_gaps(struct sch_gap_tree *tree, const struct sch_gap_part *whole,
+			  const struct sch_start_range *range, struct sch_gap_part ret[SCH_GAP_FAN_OUT])
+{
+	uint32_t level = whole->level - 1, shift = level * FAN_OUT_BITS, first = whole->rank >> shift, count = 0;
+	const struct sch_gaps *gaps = tree->level[level];
+
 	for (uint32_t i = first; i < first + FAN_OUT; i++) {
 		if (!gaps[i].first_usec)
-			bring_up_to_date(d, level, i);
-		int64_t at_usec = first_gap(&gaps[i], d->length_usec);
+			bring_up_to_date(tree, level, i);
+		int64_t at_usec = first_gap(&gaps[i], range->length_usec);
 
-		if (at_usec >= d->before_usec)
-			continue;
-		if (level)
-			search_group(d, level - 1, i);
-		else if (mu_bits_test(d->nodes, i))
-			d->found(d->arg, i, at_usec);
+		if (at_usec < range->before_usec)
+			ret[count++] = (struct sch_gap_part){at_usec, i << shift, level};
 	}
+	return count;
 }
 
-void sch__find_gaps(struct sch_gap_tree *tree, const struct mu_bits *nodes, const struct sch_start_range *range,
-		    void (*found)(void *arg, uint32_t rank, int64_t from_usec), void *arg)
+uint32_t sch__next_with_gap(const struct sch_gap_tree *tree, const struct mu_bits *nodes, uint32_t rank,
+			    const struct sch_start_range *range)
 {
-	struct descent d = {tree, nodes, range->before_usec, range->length_usec, found, .arg = arg};
+	const struct sch_gaps *gaps = tree->level[0];
+	uint64_t from_rank = UINT64_MAX << rank % 64;
 
-	search_group(&d, tree->levels - 1, 0);
-	*tree->line->steps += d.groups / GROUPS_PER_STEP;
+	for (uint32_t i = rank / 64; i < nodes->words; i++, from_rank = UINT64_MAX)
+		for (uint64_t rest = nodes->word[i] & from_rank; rest; rest &= rest - 1) {
+			uint32_t r = i * 64 + (uint32_t)__builtin_ctzll(rest);
+
+			if (first_gap(&gaps[r], range->length_usec) < range->before_usec)
+				return r;
+		}
+	return UINT32_MAX;
 }
 
 int64_t sch__renew_gaps(struct sch_gap_tree *tree, const struct sch_node *n, int64_t length_usec)
 {
 	struct sch_gaps *gaps = &tree->level[0][n->rank];
 
+	/* Without plans or reservations, nothing is taken later, so the summary is as good as it gets. */
+	if (!tree->line->spans[n->rank] && gaps->first_usec > tree->line->now_usec)
+		return first_gap(gaps, length_usec);
 	*gaps = sch__node_gaps(tree->line, tree->view, &tree->least, n);
 	for (uint32_t level = 1; level < tree->levels; level++)
 		tree->level[level][n->rank >> (level * FAN_OUT_BITS)].first_usec = 0;

@@ -47,6 +47,32 @@ bool sch__line_holds(struct sch_line *line, const struct sch_search *search, con
 	return true;
 }
 
+/* As sch__node_offers, and keeps the summary of N in GAPS, which may be NULL, good enough. */
+static const struct sch_offer *offers_of(struct sch_line *line, struct sch_gap_tree *gaps,
+					 const struct sch_search *search, const struct sch_node *n,
+					 const struct sch_start_range *range, uint32_t *ret_count)
+{
+	*ret_count = 0;
+	/* Most nodes that come up have got a plan since their summary was made. */
+	if (gaps && sch__renew_gaps(gaps, n, range->length_usec) >= range->before_usec)
+		return NULL;
+	return sch__node_offers(line, search->view, search->least, n, range, ret_count);
+}
+
+bool sch__line_offers_any(struct sch_line *line, const struct sch_search *search,
+			  const struct sch_start_range *range, const struct mu_bits *among)
+{
+	struct sch_gap_tree *gaps = sch__gap_tree(line, search->view, sch__size_class(search->least));
+	uint32_t count = 0;
+
+	if (!gaps)
+		return true;
+	for (uint32_t r = 0; !count && (r = sch__next_with_gap(gaps, among, r, range)) != UINT32_MAX; r++)
+		if (mu_bits_test(search->nodes, r))
+			offers_of(line, gaps, search, line->st->by_rank[r], range, &count);
+	return count > 0;
+}
+
 /* ---- the nodes, in order of their next change ---- */
 
 enum cursor_state { UNREAD, BEFORE_OFFER, IN_OFFER };
@@ -54,7 +80,8 @@ enum cursor_state { UNREAD, BEFORE_OFFER, IN_OFFER };
 struct cursor {
 	int64_t at_usec; /* while UNREAD, a lower bound */
 	uint32_t rank;
-	enum cursor_state state;
+	uint16_t level; /* while UNREAD, it may stand for a part of the gap tree */
+	uint16_t state; /* enum cursor_state */
 	uint32_t offer, offers_end; /* indexes in sch_sweep_memory.offer */
 };
 
@@ -111,15 +138,18 @@ static int64_t next_change(const struct sweep *w)
 	return w->heap_count ? w->memory->heap[0].at_usec : INT64_MAX;
 }
 
-static void add_cursor(void *arg, uint32_t rank, int64_t at_usec)
+static void push(struct sweep *w, const struct sch_gap_part *part)
 {
-	struct sweep *w = arg;
+	struct cursor *heap = w->memory->heap;
+	struct cursor added = {MU_MAX(part->from_usec, w->range->from_usec), part->rank,
+			       .level = (uint16_t)part->level};
+	uint32_t i = w->heap_count++;
 
-	w->memory->heap[w->heap_count++] =
-	    (struct cursor){.at_usec = MU_MAX(at_usec, w->range->from_usec), .rank = rank};
+	for (; i > 0 && is_earlier(&added, &heap[(i - 1) / 2]); i = (i - 1) / 2)
+		heap[i] = heap[(i - 1) / 2];
+	heap[i] = added;
 }
 
-/* The range must not be empty. */
 static void collect_nodes(struct sweep *w)
 {
 	const struct sch_search *search = w->search;
@@ -127,27 +157,38 @@ static void collect_nodes(struct sweep *w)
 	const struct mu_bits *nodes = only_required ? search->required : search->nodes;
 
 	if (w->gaps && !only_required) {
-		sch__find_gaps(w->gaps, nodes, w->range, add_cursor, w);
-	} else {
-		for (uint32_t r = 0; (r = mu_bits_next(nodes, r)) != UINT32_MAX; r++)
-			if (mu_bits_test(search->nodes, r))
-				add_cursor(w, r, 0);
+		struct sch_gap_part all = sch__all_gaps(w->gaps);
+
+		push(w, &all);
+		return;
 	}
-	*w->line->steps += 1 + w->heap_count / NODES_PER_STEP;
+	for (uint32_t r = 0; (r = mu_bits_next(nodes, r)) != UINT32_MAX; r++)
+		if (mu_bits_test(search->nodes, r))
+			push(w, &(struct sch_gap_part){.rank = r});
+	*w->line->steps += w->heap_count / NODES_PER_STEP;
+}
+
+/* Replaces the first cursor, which stands for many nodes, by its parts. */
+static void divide_first(struct sweep *w)
+{
+	struct cursor *first = &w->memory->heap[0];
+	struct sch_gap_part whole = {first->at_usec, first->rank, first->level}, part[SCH_GAP_FAN_OUT];
+	uint32_t count = sch__divide_gaps(w->gaps, &whole, w->range, part);
+
+	*first = w->memory->heap[--w->heap_count];
+	sift_down(w, 0);
+	for (uint32_t i = 0; i < count; i++)
+		if (part[i].level || mu_bits_test(w->search->nodes, part[i].rank))
+			push(w, &part[i]);
+	++*w->line->steps;
 }
 
 static void read_offers(struct sweep *w, struct cursor *c)
 {
 	struct sch_sweep_memory *memory = w->memory;
-	const struct sch_node *n = w->line->st->by_rank[c->rank];
 	uint32_t count;
-
-	/* Most nodes that come up have got a plan since their summary was made. */
-	if (w->gaps && w->line->spans[c->rank] &&
-	    sch__renew_gaps(w->gaps, n, w->range->length_usec) >= w->range->before_usec)
-		return;
 	const struct sch_offer *offer =
-	    sch__node_offers(w->line, w->search->view, w->search->least, n, w->range, &count);
+	    offers_of(w->line, w->gaps, w->search, w->line->st->by_rank[c->rank], w->range, &count);
 
 	if (w->offer_count + count > memory->offer_cap) {
 		const struct sch_offer *old = memory->offer;
@@ -162,8 +203,6 @@ static void read_offers(struct sweep *w, struct cursor *c)
 	c->offer = w->offer_count;
 	w->offer_count += count;
 	c->offers_end = w->offer_count;
-	if (w->gaps && !w->line->spans[c->rank] && (!count || offer->from_usec > c->at_usec))
-		sch__renew_gaps(w->gaps, n, w->range->length_usec);
 }
 
 static void count_offer(struct sweep *w, const struct cursor *c, int sign)
@@ -188,6 +227,10 @@ static bool step(struct sweep *w)
 	struct cursor *c = &w->memory->heap[0];
 	bool begins = c->state == BEFORE_OFFER;
 
+	if (c->level) {
+		divide_first(w);
+		return false;
+	}
 	if (c->state == UNREAD) {
 		read_offers(w, c);
 	} else {
@@ -285,6 +328,7 @@ static void note_failure(struct sweep *w, int64_t at_usec)
 	w->has_kept_licenses = gap == at_usec && !sch__line_licences(w->line, w->search->view, at_usec,
 								     at_usec + rest.length_usec);
 	w->failures++;
+	w->line->failed_selections++;
 	if (w->failures == FAILURES_BEFORE_SKIP)
 		skip_until(w, first_without_plans(w, at_usec));
 	bool overdue = w->failures >= SCH_PLAN_TRIES && *w->line->steps >= w->until_steps;
@@ -412,10 +456,6 @@ int64_t sch__line_earliest(struct sch_line *line, const struct sch_search *searc
 		return 0;
 	w.gaps = sch__gap_tree(line, search->view, sch__size_class(search->least));
 	collect_nodes(&w);
-	if (w.heap_count < search->least->nodes)
-		return 0;
-	for (uint32_t i = w.heap_count / 2; i-- > 0;)
-		sift_down(&w, i);
 	reset_counts(&w);
 	w.until_steps = *line->steps + SCH_PLAN_STEPS;
 	int64_t start = sweep_offers(&w);

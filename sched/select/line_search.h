@@ -7,7 +7,7 @@
 /* What a job may use. */
 struct sch_search {
 	const struct sch_need *need;
-	const struct sch_minimum *least; /* only sch__line_earliest reads it */
+	const struct sch_minimum *least; /* only the searches for offers read it */
 	const struct mu_bits *nodes, *required;
 	const struct sch_view *view;
 };
@@ -19,6 +19,10 @@ uint32_t sch__line_choose(struct sch_line *line, const struct sch_search *search
 /* Whether the nodes of PLAN are in service and have room for it throughout a span of time. */
 bool sch__line_holds(struct sch_line *line, const struct sch_search *search, const struct sch_plan *plan,
 		     int64_t from_usec, int64_t until_usec);
+
+/* Whether one of SEARCH->nodes that is AMONG these has an offer within RANGE. */
+bool sch__line_offers_any(struct sch_line *line, const struct sch_search *search,
+			  const struct sch_start_range *range, const struct mu_bits *among);
 
 /* How many nodes of the job must be on one leaf switch or base block; 0 if no such rule applies. */
 uint32_t sch__leaf_unit(const struct sch_need *need, const struct sch_minimum *least);

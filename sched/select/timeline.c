@@ -43,12 +43,19 @@ static void add_time(struct sch_line *line, int64_t at)
 	line->new_times[line->new_count++] = at;
 }
 
+static void note_change(struct sch_line *line, const struct sch_node *n)
+{
+	mu_bits_set(&line->changed, n->rank);
+	line->changes++;
+}
+
 static struct sch_line_end *add_end(struct sch_line *line, struct sch_line_end *e, const struct sch_node *n,
 				    int64_t at)
 {
 	e->at_usec = at > line->now_usec ? at : line->now_usec + 1;
 	e->next = line->ends[n->rank];
 	line->ends[n->rank] = e;
+	note_change(line, n);
 	++*line->steps;
 	return e;
 }
@@ -384,6 +391,7 @@ static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const s
 		s->from_usec = plan->from_usec;
 		s->until_usec = plan->until_usec;
 		add_span(line, n, s);
+		note_change(line, n);
 		line->sharing = line->sharing || s->use.share;
 	}
 }
@@ -428,6 +436,8 @@ void sch__line_unplan(struct sch_line *line, struct sch_plan *plan)
 		link = &(*link)->next;
 	*link = plan->next;
 	plan->dropped = true;
+	for (uint32_t i = 0; i < plan->count; i++)
+		note_change(line, plan->pick[i].node);
 }
 
 void sch__line_unplan_job(struct sch_line *line, const struct sch_job *job)
@@ -609,9 +619,12 @@ void sch__line_init(struct sch_line *line, const struct sch_overlay *rooms, stru
 	line->ends = mu_arena_dup(arena, line->cache->first, (st->node_count + 1) * sizeof(line->ends[0]));
 	line->spans = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(line->spans[0]));
 	line->order = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(line->order[0]));
+	line->changed.words = st->node_count / 64 + 1;
+	line->changed.word = mu_arena_alloc(arena, line->changed.words * sizeof(uint64_t));
 	add_time(line, line->now_usec + 1);
 	sch__line_load_licenses(line);
 	load_plans(line);
+	mu_bits_andnot(&line->changed, &line->changed);
 }
 
 /* ---- one node ---- */

@@ -66,6 +66,9 @@ struct sch_line {
 	uint32_t plan_count;   /* dropped ones too */
 	uint32_t epoch;	       /* see sch__line_forget */
 	bool sharing;	       /* plans share CPUs */
+	struct mu_bits changed; /* nodes whose plans or ends differ from the rows, or did; in the arena */
+	uint64_t changes;	/* to that set */
+	uint64_t failed_selections; /* of sch__line_earliest, at times that had enough offers */
 
 	struct sch_job_plans *by_job; /* a hash table that is never iterated */
 	uint32_t job_count, job_cap;

@@ -11,6 +11,7 @@
 #include "sched/record/timeline_cache.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/recent_changes.h"
 
 #define OPEN_ENDED_USEC (SCH_NO_LIMIT_SEC / 2 * SCH_USEC)
 #define REVIEW_USEC (60 * SCH_USEC)
@@ -149,6 +150,8 @@ void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, 
 
 void sch__plan_clear(struct sch_state *st, struct sch_job *j)
 {
+	if (j->plan_start_usec)
+		sch__note_job_change(st, j);
 	if (j->plan_start_usec || sch__rare(j)->plan_nodes || sch__rare(j)->plan_task_count)
 		sch__plan_set(st, j, 0, NULL, NULL, 0, NULL, 0);
 }
@@ -321,6 +324,7 @@ void sch__plans_time(struct sch_state *st, int64_t before_usec)
 	if (is_review_due(st, before_usec)) {
 		st->wake_pos = st->cluster->entries + 1;
 		SCH_SET(st->cluster, change_pos, st->wake_pos);
+		sch__note_wide_change(st);
 	}
 }
 

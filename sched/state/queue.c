@@ -24,6 +24,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
+#include "sched/state/recent_changes.h"
 #include "sched/state/recovery.h"
 #include "sched/state/resv.h"
 #include "sched/state/service.h"
@@ -85,7 +86,7 @@ static int64_t begin_moment(const struct sch_job *j)
 static void wake_for_kept_place(struct sch_state *st, const struct sch_job *j)
 {
 	if (sch__keeps_places(st) && (st->ending.count || begin_moment(j)))
-		sch__wake(st);
+		sch__wake_for_job(st, j);
 }
 
 void sch__queue_in(struct sch_state *st, struct sch_job *j)
@@ -143,7 +144,7 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 		j->array->retries--;
 	j->is_array_retry = false;
 	j->queued = false;
-	sch__wake(st); /* Others may stand first now. */
+	sch__wake_for_job(st, j); /* Others may stand first now. */
 }
 
 uint32_t sch__over_time_sec(const struct sch_state *st, const struct sch_job *j)
@@ -248,7 +249,7 @@ void sch__due_clear(struct sch_state *st, struct sch_job *j)
 	}
 	if (sch__lives(j) && st->accounts.quotas) {
 		sch__quota_release(st, j);
-		sch__wake(st); /* A quota is free before the nodes are. */
+		sch__wake_for_job(st, j); /* A quota is free before the nodes are. */
 	}
 	if (j->state == JOB_RUNNING) {
 		sch__exempt_out(st, j);

@@ -7,6 +7,7 @@
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
+#include "sched/state/recent_changes.h"
 #include "sched/state/room.h"
 #include "sched/state/run_phases.h"
 #include "sched/state/share.h"
@@ -420,7 +421,7 @@ void sch__hold_end(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 	sch__touch(st, &n->rec);
 	sch__touch(st, &j->rec);
 	sch__node_index(st, n);
-	sch__wake(st);
+	sch__wake_for_release(st, j, n);
 }
 
 static struct sch_hold *hold_on(const struct sch_node *n, const struct sch_job *j, uint32_t attempt)

@@ -8,6 +8,7 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/licence.h"
 #include "sched/record/intern.h"
+#include "sched/state/recent_changes.h"
 #include "sched/state/tally.h"
 #include "sched/state/submit_groups.h"
 
@@ -350,7 +351,7 @@ void sch__count_running(struct sch_state *st, struct sch_job *j, int sign)
 	settle(st, j);
 	add_running(st, j, sign);
 	if (sign < 0 && !st->loading && st->accounts.policy.limits)
-		sch__wake(st); /* Limits let go at the end, before any node does. */
+		sch__wake_for_job(st, j); /* Limits let go at the end, before any node does. */
 }
 
 void sch__count_pause(struct sch_state *st, struct sch_job *j, int sign)
