@@ -405,9 +405,6 @@ static uint32_t select_on_homes(struct search *s, struct mu_bits *nodes)
 	struct sch_home_search search = {&s->scope->rights, s->p->job,	  request, s->end_usec,
 					 &s->view,	    select_among, s};
 
-	if (has_plain_scope(s->c, s->scope, s->p->job)) /* It has passed the quick test. */
-		mu_bits_and(nodes,
-			    sch__free_nodes(s->c, sch__queue_of(s->c, request->need.part), &request->least));
 	/* The free nodes are mostly claimed, and it costs far more to find those that could be homes. */
 	if (sch__takes_shortcuts(s->c->st) && needs_timeline(s) && !has_nodes_beside_plans(s, nodes))
 		return 0;
@@ -422,6 +419,8 @@ static uint32_t select_nodes(struct search *s)
 
 	mu_bits_copy(&nodes, &request->nodes);
 	mu_bits_and(&nodes, s->scope->nodes);
+	if (has_plain_scope(c, s->scope, s->p->job)) /* It has passed the quick test. */
+		mu_bits_and(&nodes, sch__free_nodes(c, sch__queue_of(c, request->need.part), &request->least));
 	c->steps += c->st->node_count / 1024;
 	bool masked = sch__mask_reserved(c, s->p->resv, s->end_usec, &nodes) || s->view.cores_masked;
 	bool is_shared = has_plain_scope(c, s->scope, s->p->job) && !masked &&

@@ -333,7 +333,11 @@ static void wait_for_homes(struct room_search *s)
 	const struct sch_homes *homes = s->c->ledger->homes;
 	struct mu_map_walk walk;
 
-	try_homes(s, &homes->of[s->leaf->index].nodes);
+	mu_bits_copy(&nodes, &homes->of[s->leaf->index].nodes);
+	if (s->waiter->each.node.gpus)
+		mu_bits_andnot(&nodes, &homes->of[s->leaf->index].full);
+	try_homes(s, &nodes);
+	mu_bits_andnot(&nodes, &nodes);
 	mu_map_walk_from_u64(&walk, &homes->cache->by_end, (uint64_t)s->leaf->index << 32);
 	for (const struct sch_tenant *tenant = next_to_end(s, &walk);
 	     tenant && s->result->count < s->missing;) {

@@ -168,10 +168,12 @@ static uint32_t reason_of_family(struct sch_cycle *c, struct sch_queue *q, const
 			room->is_lacking = sch__foresee_visit(c, q, &most, false).reason.code == room->reason;
 		room->tried_version = sch__decision_version(c);
 	}
-	if (!room->is_lacking ||
-	    sch__would_get_plan(c, q, &least, sch__cycle_request(c, &least, q->part), NULL))
+	if (!room->is_lacking)
 		return REASON_None;
-	return room->reason;
+	bool gets_plan = sch__may_add_plan(c, q, &least, NULL) &&
+			 sch__would_get_plan(c, q, &least, sch__cycle_request(c, &least, q->part), NULL);
+
+	return gets_plan ? REASON_None : room->reason;
 }
 
 /* What a visit would find for each further job of the class of TURN. SCH_MAY_START if they differ. */

@@ -81,8 +81,14 @@ static bool is_reclaimable(const struct preemptor *p, const struct sch_occupant 
 
 static bool is_lower(struct preemptor *p, const struct sch_occupant *occupant, bool is_home)
 {
-	return p->takes_lower && !occupant->is_in_reservation && (is_home || !occupant->is_protected) &&
-	       terms_of(p, occupant)->how != SCH_PREEMPT_OFF;
+	if (!p->takes_lower || occupant->is_in_reservation || (occupant->is_protected && !is_home))
+		return false;
+	enum sch_preempt_how how = terms_of(p, occupant)->how;
+
+	/* As in sch__may_take, a job that may borrow only suspends the safe jobs of its account. */
+	if (occupant->is_protected && !p->takes_borrowers)
+		return how == SCH_PREEMPT_SUSPEND;
+	return how != SCH_PREEMPT_OFF;
 }
 
 static struct sch_amounts all_of(const struct sch_cycle *c, const struct sch_occupants *node)

@@ -170,6 +170,9 @@ static void count_place(struct sch_homes *homes, const struct sch_quota_holder *
 		stake->use[k] += sign * place->use[k];
 	if (changes_owners)
 		count_node(homes, holder, place->node, 1);
+	if (place->share == SCH_WHOLE_NODE)
+		set_member(&homes->of[holder->index].full, place->node->rank,
+			   stake->use[SCH_USE_GPUS] >= SCH_WHOLE_NODE);
 	drop_if_empty(homes, link);
 }
 

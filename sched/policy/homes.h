@@ -79,6 +79,7 @@ struct sch_holder_homes {
 	int64_t safe_runs[SCH_TRES_MAX]; /* sch_ledger.safe without the starts and claims */
 	/* Of a leaf: */
 	struct mu_bits borrowed; /* the nodes on which it has borrowers, by the rows */
+	struct mu_bits full;	 /* whole homes whose GPUs its tenants all have */
 	struct sch_safe_runs *by_class;
 };
 

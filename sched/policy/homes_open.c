@@ -73,6 +73,7 @@ static struct sch_homes *new_homes(struct sch_ledger *ledger, struct sch_homes_c
 	for (uint32_t i = 0; i < tree->holder_count; i++) {
 		homes->of[i].nodes = new_nodes(homes);
 		homes->of[i].borrowed = new_nodes(homes);
+		homes->of[i].full = new_nodes(homes);
 	}
 	find_sizes(homes);
 	return homes;
