@@ -478,6 +478,13 @@ struct window {
 	int64_t until_usec;
 };
 
+static void take_use(const struct sch_node *n, const struct sch_use *use, struct sch_amounts *free)
+{
+	free->cpus -= use->share ? 0 : use->cpus;
+	free->gpus -= (int64_t)sch__gpus_in_use(n, use);
+	free->mem_mib -= (int64_t)use->mem_mib;
+}
+
 /* Whether the node at RANK has room at AT_USEC, without all victims. */
 static bool has_room_at(struct window *w, uint32_t rank, int64_t at_usec)
 {
@@ -500,9 +507,14 @@ static bool has_room_at(struct window *w, uint32_t rank, int64_t at_usec)
 		if (!s->plan || at_usec < s->from_usec || s->until_usec <= at_usec ||
 		    !sch__respects(w->view, s->plan))
 			continue;
-		free.cpus -= s->use.share ? 0 : s->use.cpus;
-		free.gpus -= (int64_t)sch__gpus_in_use(n, &s->use);
-		free.mem_mib -= (int64_t)s->use.mem_mib;
+		take_use(n, &s->use, &free);
+		jobs++;
+	}
+	/* The starts of this slice. */
+	for (const struct sch_line_end *e = p->c->line->ends[rank]; e && !e->cached; e = e->next) {
+		if (e->out || e->job->state != JOB_PENDING || e->at_usec <= at_usec)
+			continue;
+		take_use(n, &e->use, &free);
 		jobs++;
 	}
 	/* A plan overlaps the jobs that it will preempt. A deficit must not stop a job that needs none. */

@@ -370,7 +370,7 @@ void sch__job_free(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &j->account);
 	sch__str_drop(st, &j->qos);
 	sch__str_drop(st, &j->reason_detail);
-	sch__plan_clear(st, j);
+	sch__plan_set(st, j, 0, NULL, NULL, 0, NULL, 0);
 	sch__depend_clear(st, j);
 	sch__rare_free(st, j);
 	sch__job_tasks_free(st, j);
