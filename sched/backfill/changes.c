@@ -6,7 +6,6 @@
 #include "proto/base/compare.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/policy/homes.h"
-#include "sched/state/account.h"
 #include "sched/state/recent_changes.h"
 #include "sched/state/resv_index.h"
 
@@ -147,8 +146,8 @@ static bool accounts_share_limits(const struct sch_cycle *c)
 		if (qos->caps.any)
 			return true;
 	for (uint32_t i = 0; i < tree->holder_count; i++)
-		for (const struct sch_assoc *a = tree->holder[i]->assoc; tree->holder[i]->guarantees && a->parent;
-		     a = a->parent)
+		for (const struct sch_assoc *a = tree->holder[i]->assoc;
+		     tree->holder[i]->guarantees && a->parent; a = a->parent)
 			if (a->parent->caps.any)
 				return true;
 	return false;
@@ -183,14 +182,14 @@ bool sch__find_changed_leaves(struct sch_cycle *c, struct mu_bits *ret)
 		return false;
 	add_nodes(c, SCH_CHANGED_RUNS, &nodes);
 	for (uint32_t i = 0; i < homes->tree->holder_count; i++)
-		if (may_bind_more(homes, homes->tree->holder[i]) || mu_bits_intersects(&homes->of[i].nodes, &nodes))
+		if (may_bind_more(homes, homes->tree->holder[i]) ||
+		    mu_bits_intersects(&homes->of[i].nodes, &nodes))
 			mu_bits_set(ret, i);
 	for (size_t i = 0; i < cluster->n_change; i++) {
-		if (cluster->change[i] % SCH_CHANGE_KINDS != SCH_CHANGED_ACCOUNT)
-			continue;
-		const struct sch_assoc *assoc = sch__assoc(c->st, (uint32_t)(cluster->change[i] / SCH_CHANGE_KINDS));
+		uint32_t id = (uint32_t)(cluster->change[i] / SCH_CHANGE_KINDS);
 
-		mu_bits_set(ret, sch__account_leaf(homes->tree, assoc)->index);
+		if (cluster->change[i] % SCH_CHANGE_KINDS == SCH_CHANGED_ACCOUNT)
+			mu_bits_set(ret, sch__assoc_leaf(c->ledger, id)->index);
 	}
 	mu_bits_andnot(&nodes, &homes->with_quota); /* Any account may use the others. */
 	return !mu_bits_count(&nodes);

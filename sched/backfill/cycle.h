@@ -38,6 +38,7 @@ struct sch_queue {
 	bool all_contested;		 /* planned jobs ahead could use each of its nodes */
 	uint64_t unexamined_key;	 /* from here on, the limit guard has not walked its jobs */
 	struct sch_totals *totals;	 /* see free_nodes.h */
+	bool knows_families;		 /* see witness.h */
 	uint32_t new_jobs;		 /* in a settled cycle; see sleep.h */
 };
 

@@ -20,7 +20,8 @@ struct sch_lasting *sch__lasting(struct sch_cycle *c)
 		return c->lasting;
 	sch__cycle_cache(c);
 	struct sch_timeline_cache *cache = st->scratch->timeline;
-	bool is_full = cache->lasting_arena.used_bytes > BYTES_MAX + (size_t)st->node_count * BYTES_MAX_PER_NODE;
+	bool is_full =
+	    cache->lasting_arena.used_bytes > BYTES_MAX + (size_t)st->node_count * BYTES_MAX_PER_NODE;
 
 	/* Until the state changes, the results of an earlier cycle may still refer to it. */
 	if (is_full && cache->lasting->pos != st->cluster->entries)

@@ -11,13 +11,13 @@
 struct sch_lasting {
 	struct mu_arena *arena; /* for all that its records refer to */
 	struct sch_table answers, node_sets;
-	uint64_t slices;	/* that have used it */
-	uint64_t pos;		/* of the state for the last of those */
+	uint64_t slices; /* that have used it */
+	uint64_t pos;	 /* of the state for the last of those */
 };
 
 struct sch_lasting *sch__lasting(struct sch_cycle *c);
 /* As SCH_MEMO. */
-#define SCH_LASTING(c, type, ...)                                           \
+#define SCH_LASTING(c, type, ...)                                        \
 	((type *)sch__lasting_record(c, (const uint64_t[]){__VA_ARGS__}, \
 				     sizeof((const uint64_t[]){__VA_ARGS__}), sizeof(type)))
 void *sch__lasting_record(struct sch_cycle *c, const uint64_t *key, size_t key_bytes, size_t size);

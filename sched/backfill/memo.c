@@ -58,10 +58,11 @@ static struct kept_request *record_for(struct sch_cycle *c, const struct sch_sha
 {
 	enum { OTHER_WORDS = 6 };
 	const struct sch_state *st = c->st;
-	uint64_t site = (uint64_t)st->cluster->level << 2 | (st->user_shapes > 0) << 1 | (st->block_shapes > 0);
+	uint64_t site =
+	    (uint64_t)st->cluster->level << 2 | (st->user_shapes > 0) << 1 | (st->block_shapes > 0);
 	uint64_t key[OTHER_WORDS + sizeof(*terms) / sizeof(uint64_t)] = {
-	    site << 8 | SCH_ASK_REQUEST, (uintptr_t)part, shape->family[0],
-	    shape->family[1],		 shape->mem_mib,  shape->cpus_per_task};
+	    site << 8 | SCH_ASK_REQUEST, (uintptr_t)part, shape->family[0], shape->family[1], shape->mem_mib,
+	    shape->cpus_per_task};
 
 	memcpy(key + OTHER_WORDS, terms, sizeof(*terms));
 	if (shape->refs && !terms->tried_by)

@@ -420,7 +420,8 @@ static uint32_t select_nodes(struct search *s)
 	mu_bits_copy(&nodes, &request->nodes);
 	mu_bits_and(&nodes, s->scope->nodes);
 	if (has_plain_scope(c, s->scope, s->p->job)) /* It has passed the quick test. */
-		mu_bits_and(&nodes, sch__free_nodes(c, sch__queue_of(c, request->need.part), &request->least));
+		mu_bits_and(&nodes,
+			    sch__free_nodes(c, sch__queue_of(c, request->need.part), &request->least));
 	c->steps += c->st->node_count / 1024;
 	bool masked = sch__mask_reserved(c, s->p->resv, s->end_usec, &nodes) || s->view.cores_masked;
 	bool is_shared = has_plain_scope(c, s->scope, s->p->job) && !masked &&

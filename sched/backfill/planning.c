@@ -301,7 +301,8 @@ static void add(struct planning *p, const struct sch_view *view, int64_t start_u
 		p->c->settled = false;
 }
 
-static bool may_start_sooner(const struct planning *p, const struct sch_view *view, const struct sch_plan *plan)
+static bool may_start_sooner(const struct planning *p, const struct sch_view *view,
+			     const struct sch_plan *plan)
 {
 	struct sch_search search = {&p->request->need, &p->request->least, &p->request->nodes, .view = view};
 	struct sch_start_range range = {p->c->now_usec + 1, plan->start_usec, p->length_usec};

@@ -201,10 +201,10 @@ static bool has_turn_in(const struct sch_cycle *c, const struct sch_job *job, co
 struct round {
 	struct sch_cycle *c;
 	enum sch_standing_kind kind;
-	struct sch_class_walk *walk;  /* by queue */
-	uint64_t version;	      /* changes when the classes wake */
-	size_t replicas_served;	      /* of sch__missing_replicas */
-	struct mu_bits with_new_jobs; /* leaves, by index */
+	struct sch_class_walk *walk;   /* by queue */
+	uint64_t version;	       /* changes when the classes wake */
+	size_t replicas_served;	       /* of sch__missing_replicas */
+	struct mu_bits with_new_jobs;  /* leaves, by index */
 	const struct mu_bits *changed; /* likewise; NULL: all may have */
 };
 
@@ -221,17 +221,22 @@ static bool is_awake(const struct round *round, const struct sch_quota_holder *l
 	       mu_bits_test(round->changed, leaf->index);
 }
 
-/* Whether JOB, and so its whole class, can have the standing of ROUND in Q. */
-static bool takes_part(const struct round *round, const struct sch_queue *q, const struct sch_job *job)
+/* Whether the head of WALK, and so its whole class, can have the standing of ROUND in Q. Most classes fail by their keys, so
+ * that their jobs need not be fetched from memory. */
+static bool takes_part(const struct round *round, const struct sch_queue *q,
+		       const struct sch_class_walk *walk)
 {
 	struct sch_cycle *c = round->c;
-	const struct sch_quota_holder *leaf = sch__ledger_leaf(c->ledger, job);
+	const struct sch_job *job = walk->head;
+	const struct sch_quota_holder *leaf =
+	    sch__assoc_leaf(c->ledger, walk->turn ? walk->turn->class->key.assoc : job->assoc);
 
-	if (!is_awake(round, leaf) || sch__rare(job)->resv_want || !has_turn_in(c, job, q->part))
+	if (!is_awake(round, leaf) || !may_have_standing(c->ledger, leaf, round->kind))
 		return false;
-	if (round->kind == SCH_IN_PLACE_OF_LOWER && job->shape->part_count == 1)
-		return sch__has_lower_jobs(c, job, q->part);
-	return may_have_standing(c->ledger, leaf, round->kind);
+	if (round->kind == SCH_IN_PLACE_OF_LOWER && job->shape->part_count == 1 &&
+	    !sch__has_lower_jobs(c, job, q->part))
+		return false;
+	return !sch__rare(job)->resv_want && has_turn_in(c, job, q->part);
 }
 
 static bool family_gets_nothing(const struct round *round, const struct sch_queue *q,
@@ -356,7 +361,7 @@ static bool take_turn(struct round *round, uint32_t queue)
 	size_t bytes = c->decision.bytes;
 	bool was_settled = c->settled;
 
-	if (!takes_part(round, q, walk->head)) {
+	if (!takes_part(round, q, walk)) {
 		sch__walk_skip_class(walk);
 	} else if (walk->turn && is_refused(round, q, walk->turn)) {
 		sch__walk_pass_refused(walk);

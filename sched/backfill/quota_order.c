@@ -126,7 +126,7 @@ static const struct sch_list *classes_by_leaf(struct sch_cycle *c, const struct 
 	*by_leaf = mu_arena_alloc(c->arena, c->ledger->tree->holder_count * sizeof(**by_leaf));
 	mu_map_walk_from_u64(&walk, &q->part->classes, 0);
 	for (struct sch_job_class *class; (class = mu_map_walk_next_u64(&walk, &key));)
-		sch__list_add(c, &(*by_leaf)[sch__ledger_leaf(c->ledger, class->first)->index], class);
+		sch__list_add(c, &(*by_leaf)[sch__assoc_leaf(c->ledger, class->key.assoc)->index], class);
 	return *by_leaf;
 }
 

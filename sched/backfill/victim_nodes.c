@@ -27,9 +27,23 @@ struct preemptor {
 	const struct sch_timeline_cache *cache;
 	const struct sch_holder_homes *homes; /* of its account; may be NULL */
 	bool takes_borrowers, takes_lower;
+	uint64_t
+	    key; /* the same for all jobs that take the same victims, as far as their QOS and partitions tell */
 	struct running_class known[KNOWN_CLASSES];
 	uint32_t known_count;
 };
+
+static uint64_t key_of(const struct preemptor *p)
+{
+	const struct sch_state *st = p->c->st;
+	uint64_t lower = 0;
+
+	if (p->takes_lower && st->config.preempt_by == SCH_BY_QOS)
+		lower = sch__qos(st, sch__text(p->job->qos))->row->id;
+	else if (p->takes_lower)
+		lower = sch__tier(p->part);
+	return lower << 2 | (uint64_t)p->takes_lower << 1 | p->takes_borrowers;
+}
 
 static void preemptor_init(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
 			   enum sch_victim_kind victims, struct preemptor *ret)
@@ -45,20 +59,8 @@ static void preemptor_init(struct sch_cycle *c, const struct sch_job *job, const
 	ret->homes = NULL;
 	if (c->ledger && ret->takes_lower)
 		ret->homes = &c->ledger->homes->of[sch__ledger_leaf(c->ledger, job)->index];
+	ret->key = key_of(ret);
 	ret->known_count = 0;
-}
-
-/* The same for all jobs that take the same victims, as far as their QOS and partitions tell. */
-static uint64_t key_of(const struct preemptor *p)
-{
-	const struct sch_state *st = p->c->st;
-	uint64_t lower = 0;
-
-	if (p->takes_lower && st->config.preempt_by == SCH_BY_QOS)
-		lower = sch__qos(st, sch__text(p->job->qos))->row->id;
-	else if (p->takes_lower)
-		lower = sch__tier(p->part);
-	return lower << 2 | (uint64_t)p->takes_lower << 1 | p->takes_borrowers;
 }
 
 static const struct sch_class_terms *terms_of(struct preemptor *p, const struct sch_occupant *occupant)
@@ -227,12 +229,13 @@ static struct mu_bits lasting_bits(struct sch_cycle *c)
 static struct offers *offers_of(struct preemptor *p)
 {
 	struct sch_cycle *c = p->c;
-	struct offers *offers = SCH_LASTING(c, struct offers, SCH_ASK_OFFERS, key_of(p));
+	struct offers *offers = SCH_LASTING(c, struct offers, SCH_ASK_OFFERS, p->key);
 	uint32_t node_count = c->st->node_count;
 
 	if (!offers->lower_jobs) {
 		for (enum place place = 0; place < PLACES; place++)
-			offers->offer[place] = mu_arena_alloc(c->lasting->arena, node_count * sizeof(struct offer));
+			offers->offer[place] =
+			    mu_arena_alloc(c->lasting->arena, node_count * sizeof(struct offer));
 		offers->lower_jobs = mu_arena_alloc(c->lasting->arena, node_count * sizeof(uint32_t));
 		offers->lower.nodes = lasting_bits(c);
 		offers->with_unreclaimable = lasting_bits(c);
@@ -259,7 +262,7 @@ static const struct sized_offers *offers_for(struct preemptor *p, enum place pla
 	struct sch_cycle *c = p->c;
 	const struct sch_holder_homes *homes = place == AT_HOME ? p->homes : NULL;
 	struct sized_offers *sized =
-	    SCH_MEMO(c, struct sized_offers, SCH_ASK_SIZED_OFFERS, key_of(p), (uintptr_t)p->part, size_class,
+	    SCH_MEMO(c, struct sized_offers, SCH_ASK_SIZED_OFFERS, p->key, (uintptr_t)p->part, size_class,
 		     (uintptr_t)homes, homes ? homes->bindings : 0);
 
 	if (sized->nodes.word)
@@ -577,7 +580,8 @@ bool sch__any_has_room(struct sch_cycle *c, const struct sch_job *job, const str
 	w.least = &request->least;
 	w.view = view;
 	w.until_usec = until_usec;
-	const struct mu_bits *unknown = unknown_nodes(c), *common = &offers_for(&w.p, ANYWHERE, size_class)->nodes;
+	const struct mu_bits *unknown = unknown_nodes(c),
+			     *common = &offers_for(&w.p, ANYWHERE, size_class)->nodes;
 	const struct mu_bits *own = w.p.homes ? &offers_for(&w.p, AT_HOME, size_class)->nodes : common;
 
 	for (uint32_t i = 0; i < common->words && !found; i++) {

@@ -20,15 +20,12 @@ static struct family *family_of(struct sch_cycle *c, const struct sch_queue *q,
 			class->key.family[1], (uint64_t) class->key.time_min_sec);
 }
 
-static void find_families(struct sch_cycle *c, const struct sch_queue *q)
+static void find_families(struct sch_cycle *c, struct sch_queue *q)
 {
-	bool *is_done = SCH_MEMO(c, bool, SCH_ASK_FAMILY, (uintptr_t)q);
 	struct mu_map_walk walk;
 	uint64_t key = 0;
 
-	if (*is_done)
-		return;
-	*is_done = true;
+	q->knows_families = true;
 	mu_map_walk_from_u64(&walk, &q->part->classes, 0);
 	for (struct sch_job_class *class; (class = mu_map_walk_next_u64(&walk, &key));) {
 		struct family *family = family_of(c, q, class);
@@ -65,7 +62,8 @@ struct sch_job sch__witness(struct sch_cycle *c, const struct sch_queue *q, cons
 	const struct sch_job_size *size =
 	    which == SCH_LEAST_OF_CLASS ? &turn->class->least : &turn->class->most;
 
-	find_families(c, q);
+	if (!q->knows_families)
+		find_families(c, &c->queue[q - c->queue]);
 	if (which == SCH_LEAST_OF_FAMILY || which == SCH_MOST_OF_FAMILY) {
 		struct family *family = family_of(c, q, turn->class);
 		struct sch_shape **shape =

@@ -244,6 +244,7 @@ static void drop_assoc(struct sch_state *st, struct sch_assoc *a)
 	sch__assoc_leave(st, a);
 	sch__assoc_index(st, a, false);
 	mu_map_del(&st->accounts.assoc, key.bytes, key.len);
+	st->scratch->last_assoc = NULL;
 	struct sch_user *u = sch__user(st, a->row->user);
 	if (u && u->row->default_account && strcmp(u->row->default_account, a->row->account) == 0 &&
 	    !is_member(st, a->row->account, a->row->user)) {
@@ -297,6 +298,7 @@ static void drop_qos(struct sch_state *st, const char *name, struct changed *cha
 	}
 	sch__mentions_index(st, &q->rec, false);
 	mu_map_del_str(&st->accounts.qos, name);
+	st->scratch->last_qos = NULL;
 	sch__gone(st, &q->rec);
 }
 

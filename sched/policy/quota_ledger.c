@@ -374,14 +374,19 @@ struct sch_ledger *sch__ledger_open_with_shortfall(const struct sch_state *st, s
 
 /* ---- loads ---- */
 
+const struct sch_quota_holder *sch__assoc_leaf(const struct sch_ledger *ledger, uint32_t assoc)
+{
+	struct sch_known_leaf *known = &ledger->leaves[assoc % KNOWN_LEAVES];
+
+	if (!known->leaf || known->assoc != assoc || !sch__takes_shortcuts(ledger->st))
+		*known = (struct sch_known_leaf){
+		    assoc, sch__account_leaf(ledger->tree, sch__assoc(ledger->st, assoc))};
+	return known->leaf;
+}
+
 const struct sch_quota_holder *sch__ledger_leaf(const struct sch_ledger *ledger, const struct sch_job *job)
 {
-	struct sch_known_leaf *known = &ledger->leaves[job->assoc % KNOWN_LEAVES];
-
-	if (!known->leaf || known->assoc != job->assoc || !sch__takes_shortcuts(ledger->st))
-		*known = (struct sch_known_leaf){
-		    job->assoc, sch__account_leaf(ledger->tree, sch__assoc(ledger->st, job->assoc))};
-	return known->leaf;
+	return sch__assoc_leaf(ledger, job->assoc);
 }
 
 void sch__ledger_load(const struct sch_ledger *ledger, const struct sch_job *job,

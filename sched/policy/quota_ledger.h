@@ -78,6 +78,8 @@ static inline uint32_t sch__gpu_quotas(const struct sch_ledger *ledger, const st
 
 /* As sch__account_leaf for the association of JOB. */
 const struct sch_quota_holder *sch__ledger_leaf(const struct sch_ledger *ledger, const struct sch_job *job);
+/* The same by the ID of its association. */
+const struct sch_quota_holder *sch__assoc_leaf(const struct sch_ledger *ledger, uint32_t assoc);
 /* The load of JOB with DEMAND. */
 void sch__ledger_load(const struct sch_ledger *ledger, const struct sch_job *job,
 		      const struct sch_demand *demand, struct sch_quota_load *ret);

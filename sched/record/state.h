@@ -89,6 +89,8 @@ struct sch_scratch {
 	struct sch_resv_summary resvs;
 	struct sch_wide_orders wide_orders;
 	struct sch_demand_cache *demands; /* only during a slice; see sched/state/demand.h */
+	struct sch_qos *last_qos;	  /* these two: that were looked up; may be NULL */
+	struct sch_assoc *last_assoc;
 	uint64_t quiet_pos; /* position at which decide last had nothing to say */
 	bool wakes_everything; /* see sch_wake_everything */
 };

@@ -42,12 +42,14 @@ static struct sch_cached_plan *new_plan(const struct sch_need *need, const struc
 			plan->use[i] = plan->use[i - 1];
 		else
 			sch__use(need, &pick[i], &empty, arena, &plan->use[i]);
-		plan->use[i].gres = memcpy(gres, plan->use[i].gres, pick[i].node->row->n_gres * sizeof(*gres));
+		plan->use[i].gres =
+		    memcpy(gres, plan->use[i].gres, pick[i].node->row->n_gres * sizeof(*gres));
 	}
 	return plan;
 }
 
-static bool is_current(const struct sch_state *st, const struct sch_job *j, const struct sch_cached_plan *plan)
+static bool is_current(const struct sch_state *st, const struct sch_job *j,
+		       const struct sch_cached_plan *plan)
 {
 	return plan->answers_dropped == st->scratch->timeline->answers_dropped &&
 	       plan->level == st->cluster->level &&

@@ -118,7 +118,8 @@ struct sch_gap_part sch__all_gaps(const struct sch_gap_tree *tree)
 uint32_t sch__divide_gaps(struct sch_gap_tree *tree, const struct sch_gap_part *whole,
 			  const struct sch_start_range *range, struct sch_gap_part ret[SCH_GAP_FAN_OUT])
 {
-	uint32_t level = whole->level - 1, shift = level * FAN_OUT_BITS, first = whole->rank >> shift, count = 0;
+	uint32_t level = whole->level - 1, shift = level * FAN_OUT_BITS, first = whole->rank >> shift,
+		 count = 0;
 	const struct sch_gaps *gaps = tree->level[level];
 
 	for (uint32_t i = first; i < first + FAN_OUT; i++) {

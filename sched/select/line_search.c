@@ -80,8 +80,8 @@ enum cursor_state { UNREAD, BEFORE_OFFER, IN_OFFER };
 struct cursor {
 	int64_t at_usec; /* while UNREAD, a lower bound */
 	uint32_t rank;
-	uint16_t level; /* while UNREAD, it may stand for a part of the gap tree */
-	uint16_t state; /* enum cursor_state */
+	uint16_t level;		    /* while UNREAD, it may stand for a part of the gap tree */
+	uint16_t state;		    /* enum cursor_state */
 	uint32_t offer, offers_end; /* indexes in sch_sweep_memory.offer */
 };
 

@@ -46,8 +46,7 @@ static void reset_node(const struct sch_state *st, struct sch_timeline_cache *ca
 {
 	struct sch_end_storage *s = &cache->storage[n->rank];
 	struct sch_end_storage now = {n, .class_key = n->class->key,
-				      .is_future = n->row->base_state == NODE_FUTURE,
-				      .is_usable = n->usable,
+				      .is_future = n->row->base_state == NODE_FUTURE, .is_usable = n->usable,
 				      .has_drained_gpus = mu_bits_test(&st->gpu_drained, n->rank)};
 	size_t each = sizeof(s->end[0]) + n->row->n_gres * sizeof(uint64_t) +
 		      (n->sharing ? n->sharing->gpu_count * sizeof(struct sch_gpu_load) : 0);

@@ -27,7 +27,12 @@ struct sch_user *sch__user(const struct sch_state *st, const char *name)
 
 struct sch_qos *sch__qos(const struct sch_state *st, const char *name)
 {
-	return name && *name ? mu_map_get_str(&st->accounts.qos, name) : NULL;
+	struct sch_qos **last = &st->scratch->last_qos;
+	if (!name || !*name)
+		return NULL;
+	if (!*last || strcmp((*last)->row->name, name) != 0)
+		*last = mu_map_get_str(&st->accounts.qos, name);
+	return *last;
 }
 
 /* EXACT if it exists, else the only record of ROW_KIND whose name differs from NAME in case alone. */
@@ -63,8 +68,13 @@ static void id_key(uint8_t key[4], uint32_t id)
 struct sch_assoc *sch__assoc(const struct sch_state *st, uint32_t id)
 {
 	uint8_t key[4];
+	struct sch_assoc **last = &st->scratch->last_assoc;
+	if (!id)
+		return NULL;
 	id_key(key, id);
-	return id ? mu_map_get(&st->accounts.assoc, key, sizeof(key)) : NULL;
+	if (!*last || (*last)->row->id != id)
+		*last = mu_map_get(&st->accounts.assoc, key, sizeof(key));
+	return *last;
 }
 
 enum { PLACE_MAX = 3 * (SCH_KEY_MAX + 1) };

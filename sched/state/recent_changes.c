@@ -85,7 +85,8 @@ static void note_planned_nodes(struct sch_state *st, const struct sch_job *job)
 		uint32_t count = sch__task_plan_picks(st, &plan, &st->scratch->event, &pick);
 
 		for (uint32_t k = 0; k < count; k++)
-			note(st, sch__change(plan.claim ? SCH_CHANGED_RUNS : SCH_CHANGED_PLANS, pick[k].node->rank));
+			note(st, sch__change(plan.claim ? SCH_CHANGED_RUNS : SCH_CHANGED_PLANS,
+					     pick[k].node->rank));
 	}
 }
 
