@@ -191,6 +191,9 @@ bool sch__find_changed_leaves(struct sch_cycle *c, struct mu_bits *ret)
 		if (cluster->change[i] % SCH_CHANGE_KINDS == SCH_CHANGED_ACCOUNT)
 			mu_bits_set(ret, sch__assoc_leaf(c->ledger, id)->index);
 	}
-	mu_bits_andnot(&nodes, &homes->with_quota); /* Any account may use the others. */
-	return !mu_bits_count(&nodes);
+	/* Any account may use a node without a quota, and one that has left service may stop any request. */
+	for (uint32_t r = 0; (r = mu_bits_next(&nodes, r)) != UINT32_MAX; r++)
+		if (!mu_bits_test(&homes->with_quota, r) || !mu_bits_test(&c->st->usable, r))
+			return false;
+	return true;
 }

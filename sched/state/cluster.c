@@ -20,6 +20,7 @@
 #include "sched/state/inventory.h"
 #include "sched/state/licence.h"
 #include "sched/state/power_index.h"
+#include "sched/state/recent_changes.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
 #include "sched/record/timeline_cache.h"
@@ -130,7 +131,9 @@ void sch__node_index(struct sch_state *st, struct sch_node *n)
 		mu_bits_set(&st->in_use, n->rank);
 	else
 		mu_bits_clear(&st->in_use, n->rank);
-	if (was != n->usable)
+	if (was && !n->usable)
+		sch__wake_for_node(st, n);
+	else if (was != n->usable)
 		sch__wake(st);
 }
 

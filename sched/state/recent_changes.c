@@ -113,6 +113,12 @@ void sch__wake_for_release(struct sch_state *st, const struct sch_job *job, cons
 	sch__wake_for_changes(st);
 }
 
+void sch__wake_for_node(struct sch_state *st, const struct sch_node *n)
+{
+	note(st, sch__change(SCH_CHANGED_RUNS, n->rank));
+	sch__wake_for_changes(st);
+}
+
 /* ---- cycles ---- */
 
 bool sch__review_is_due(const struct sch_state *st, int64_t now_usec)

@@ -31,6 +31,8 @@ void sch__note_job_change(struct sch_state *st, const struct sch_job *job);
 void sch__wake_for_job(struct sch_state *st, const struct sch_job *job);
 /* Asks for a cycle because JOB has left N. */
 void sch__wake_for_release(struct sch_state *st, const struct sch_job *job, const struct sch_node *n);
+/* Asks for a cycle because N has left service. */
+void sch__wake_for_node(struct sch_state *st, const struct sch_node *n);
 /* Notes the changes that DECISION lists. If it ends a cycle, forgets those that the cycle has seen. Call this before the cluster's
  * row gets its cursor and basis. */
 void sch__changes_decided(struct sch_state *st, const Mu__Decided *decision);
