@@ -1,4 +1,4 @@
-/* A class of jobs that sleeps would have got nothing (sch_wake_everything). Before each decision, and whenever the cluster is
+/* A class of jobs that sleeps, or a job that rests, would have got nothing (sch_wake_everything). Before each decision, and whenever the cluster is
  * at rest, the rest of the cycle is decided with the switch and without it. */
 #include <string.h>
 
@@ -87,6 +87,8 @@ static void before(struct story *s, void *self, const struct check_entry *entry)
 
 	compare(s, &plain, &arena);
 	check_count(s, "cycles-compared", 1);
+	if (!s->h.st->cluster->wide_change_pos && s->h.st->cluster->n_change)
+		check_count(s, "local-changes-compared", 1);
 	check_count(s, "reasons-compared", plain.n_reason);
 	check_count(s, "victims-compared", plain.n_preempt);
 }
