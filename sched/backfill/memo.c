@@ -37,6 +37,7 @@ static void make_request(struct sch_cycle *c, const struct sch_part *part,
 
 	sch__request_init(c->st, &kept->shape, part, terms, c->arena, &request);
 	kept->request = request;
+	kept->request.least.device = mu_arena_strdup(c->lasting->arena, request.least.device);
 	kept->request.nodes = sch__lasting_nodes(c, &request.nodes);
 	kept->request.required = sch__lasting_nodes(c, &request.required);
 }

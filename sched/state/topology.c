@@ -230,6 +230,7 @@ bool sch__topology_set_node(struct sch_state *st, struct sch_node *n, const char
 	if (sch__same(n->row->topology, text))
 		return false;
 	sch__replace(&n->row->topology, text);
+	sch__timeline_cache_drop_answers(st);
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	for (uint32_t i = 0; i < st->topology_count; i++)
 		if (st->topology[i].switch_count)
