@@ -38,8 +38,7 @@ void sch__changes_open(struct sch_cycle *c)
 	const struct sch_state *st = c->st;
 	struct sch_cycle_changes *changes = &c->changes;
 
-	changes->are_listed =
-	    sch__since(st, SCH_LEVEL_RECENT_CHANGES) && sch__takes_shortcuts(st) && changes_are_local(c);
+	changes->are_listed = sch__rows_list_changes(st) && sch__takes_shortcuts(st) && changes_are_local(c);
 	changes->are_known = changes->are_listed && !st->cluster->wide_change_pos && !c->decision.bytes &&
 			     !sch__review_is_due(st, c->now_usec);
 	if (!changes->are_known)

@@ -107,6 +107,14 @@ static bool try_each_option(struct candidate *candidate, enum action action)
 	return false;
 }
 
+/* A slice may drop a claim that has lost its homes, and then make it again for the job's share. If it ended there, the next slice would
+ * do the same. */
+static bool only_renews_claim(const struct sch_cycle *c, const struct sch_job *job, uint32_t index)
+{
+	return index < sch__plan_count(job) && sch__task_plan(job, index).claim &&
+	       !c->decision.preemptions.count;
+}
+
 /* Each task that is served may end the slice. */
 static enum result serve(struct sch_cycle *c, const struct sch_job *job, enum sch_standing_kind kind)
 {
@@ -121,7 +129,7 @@ static enum result serve(struct sch_cycle *c, const struct sch_job *job, enum sc
 	for (; candidate.had_standing && claims < sch__tasks_ready(c, job) && claims < CLAIMS_PER_ARRAY_MAX &&
 	       try_each_option(&candidate, RECLAIM);
 	     claims++)
-		if (sch__cycle_exhausted(c))
+		if (sch__cycle_exhausted(c) && !only_renews_claim(c, job, claims))
 			return INTERRUPTED;
 	return claims || sch__tasks_started(c, job) ? SERVED : MISSED;
 }

@@ -11,10 +11,14 @@ static uint64_t this_entry(const struct sch_state *st)
 	return st->cluster->entries + 1;
 }
 
+bool sch__rows_list_changes(const struct sch_state *st)
+{
+	return sch__since(st, SCH_LEVEL_RECENT_CHANGES);
+}
+
 static bool lists_changes(const struct sch_state *st)
 {
-	return !st->loading && sch__since(st, SCH_LEVEL_RECENT_CHANGES) &&
-	       st->cluster->wide_change_pos != this_entry(st);
+	return !st->loading && sch__rows_list_changes(st) && st->cluster->wide_change_pos != this_entry(st);
 }
 
 static size_t place_of(const Mu__ClusterRow *cluster, uint64_t change)
@@ -147,7 +151,7 @@ void sch__changes_decided(struct sch_state *st, const Mu__Decided *decision)
 {
 	Mu__ClusterRow *cluster = st->cluster;
 
-	if (!sch__since(st, SCH_LEVEL_RECENT_CHANGES))
+	if (!sch__rows_list_changes(st))
 		return;
 	/* The further slices of a whole cycle can tell that only from the row. */
 	if (!cluster->cursor && sch__review_is_due(st, decision->now_usec))

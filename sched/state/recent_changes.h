@@ -25,6 +25,8 @@ static inline uint64_t sch__change(enum sch_change_kind kind, uint32_t id)
 	return (uint64_t)id * SCH_CHANGE_KINDS + kind;
 }
 
+bool sch__rows_list_changes(const struct sch_state *st);
+
 /* Notes that the run, the plans or the place in the queue of JOB are about to change, or have. */
 void sch__note_job_change(struct sch_state *st, const struct sch_job *job);
 /* The same, and asks for a cycle. */
