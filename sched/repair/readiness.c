@@ -25,6 +25,16 @@ bool sch__repair_is_present(const Mu__NodeRow *row)
 	return row->base_state == NODE_IDLE && !(row->flags & away) && !row->health_checking && row->cpus;
 }
 
+const char *sch__repair_condition(const Mu__NodeRow *row)
+{
+	const Mu__NodeCondition *condition = sch__condition(row);
+
+	if (sch__gpu_hold(row))
+		return sch__gpu_hold(row);
+	/* The hold for a broken GPU ends when it has drained its node. */
+	return condition ? condition->detail : NULL;
+}
+
 bool sch__repair_has_fault(const Mu__NodeRow *row)
 {
 	const Mu__NodeCondition *condition = sch__condition(row);
@@ -47,7 +57,7 @@ bool sch__repair_may_repair(const struct sch_node *n)
 
 bool sch__repair_may_test(const struct sch_node *n)
 {
-	return is_at_disposal(n) && !n->test.job && !sch__gpu_hold(n->row);
+	return is_at_disposal(n) && !n->test.job && !sch__repair_condition(n->row);
 }
 
 bool sch__repair_is_spare(const struct sch_node *n)

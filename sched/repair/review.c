@@ -185,7 +185,7 @@ static const char *test_obstacle(const struct review *r, const struct sch_node *
 
 	if (sch__repair_is_taken_over(n->row))
 		return "the node was drained";
-	if (!sch__repair_is_present(n->row) || sch__gpu_hold(n->row))
+	if (!sch__repair_is_present(n->row) || sch__repair_condition(n->row))
 		return "the node is not ready";
 	if (!partner_is_sound(r, record))
 		return "its partner has left service";
@@ -237,7 +237,7 @@ static bool needs_repair(const Mu__NodeRow *row)
 
 	if (record->needs_repair || record->tests >= TESTS_MAX)
 		return true;
-	return sch__drained_for(row) && sch__gpu_hold(row);
+	return sch__drained_for(row) && sch__repair_condition(row);
 }
 
 static void start_repair(struct review *r, const struct sch_node *n, uint32_t number)
@@ -312,6 +312,14 @@ static void review_in_service(struct review *r, const struct sch_node *n)
 		(void)add_step(r, n, MU_CAUSE(FAULT), sch__gpu_hold(row), "to be tested");
 }
 
+/* A program that fails may leave the node off. */
+static bool is_lost_in_repair(const struct review *r, const Mu__NodeRow *row)
+{
+	return row->repair->cause == MU_CAUSE(UNREPAIRED) && !sch__repair_is_present(row) &&
+	       !sch__repair_is_taken_over(row) &&
+	       has_timed_out(r, row->repair->since_usec, r->settings.timeout_sec);
+}
+
 static void review_waiting(struct review *r, const struct sch_node *n)
 {
 	const Mu__NodeRepair *record = n->row->repair;
@@ -327,6 +335,8 @@ static void review_waiting(struct review *r, const struct sch_node *n)
 
 		SCH_SET(next, needs_repair, false);
 		SCH_SET(next, tests, 0);
+	} else if (is_lost_in_repair(r, n->row)) {
+		give_up(r, n, "it has not returned from its repair");
 	} else if (needs_repair(n->row)) {
 		repair_or_give_up(r, n);
 	} else if (sch__repair_may_test(n) && r->settings.test) {
@@ -358,13 +368,13 @@ static void review_recovering(struct review *r, const struct sch_node *n)
 
 	if (!has_timed_out(r, row->repair->since_usec, r->calm_sec))
 		return;
-	if (is_present && !sch__gpu_hold(row)) {
+	if (is_present && !sch__repair_condition(row)) {
 		(void)add_step(r, n, MU_CAUSE(RECOVERED), "it reports no fault", "to be tested");
 	} else if (!has_timed_out(r, row->repair->since_usec, r->settings.timeout_sec)) {
 		return;
 	} else if (is_present) {
-		Mu__NodeRepair *next =
-		    add_step(r, n, MU_CAUSE(UNREPAIRED), sch__gpu_hold(row), "the repair has not helped");
+		Mu__NodeRepair *next = add_step(r, n, MU_CAUSE(UNREPAIRED), sch__repair_condition(row),
+						"the repair has not helped");
 
 		SCH_SET(next, needs_repair, true);
 	} else {

@@ -67,15 +67,14 @@ void story_gpu_errors(struct story *s, char **word, Mu__AttemptEnded *report)
 		mu_run_xids_add(&report->xids, report->node, 0, (uint32_t)strtoul(xid, NULL, 10), &s->arena);
 }
 
-static void add_link_condition(struct story *s, const char *name, bool drains,
-			       Mu__NodeRegistered *registration)
+static void add_condition(struct story *s, const char *name, bool drains, Mu__NodeRegistered *registration)
 {
 	const struct mu_condition_rule *rule =
 	    mu_condition_rule(mu_conditions_gravest(mu_conditions_parse(name)));
 	Mu__NodeCondition *c = NEW(s, Mu__NodeCondition, mu__node_condition__init);
 
 	c->name = (char *)rule->name;
-	c->device = (char *)"mlx5_0/1";
+	c->device = (char *)(rule->kind == MU__CONDITION_KIND__CONDITION_GPU ? "gpu 0" : "mlx5_0/1");
 	c->detail = (char *)rule->text;
 	SET(c, kind, rule->kind);
 	SET(c, holds, true);
@@ -83,7 +82,7 @@ static void add_link_condition(struct story *s, const char *name, bool drains,
 	registration->condition =
 	    (Mu__NodeCondition **)mu_arena_dup(&s->arena, (const void *)&c, sizeof(void *));
 	registration->n_condition = 1;
-	if (!registration->gpu_wait)
+	if (!registration->gpu_wait && rule->state != MU_DEVICE_BROKEN)
 		registration->gpu_wait = mu_condition_text(c, &s->arena);
 }
 
@@ -100,9 +99,11 @@ void story_node_health(struct story *s, char **word, Mu__NodeRegistered *registr
 		registration->gpu_wait = mu_arena_strdup(&s->arena, wait ? wait : overdue);
 	registration->has_gpu_wait_drains = registration->gpu_wait_drains = overdue != NULL;
 	if (story_value(word, "linkwait"))
-		add_link_condition(s, story_value(word, "linkwait"), false, registration);
+		add_condition(s, story_value(word, "linkwait"), false, registration);
 	if (story_value(word, "linkoverdue"))
-		add_link_condition(s, story_value(word, "linkoverdue"), true, registration);
+		add_condition(s, story_value(word, "linkoverdue"), true, registration);
+	if (story_value(word, "broken"))
+		add_condition(s, story_value(word, "broken"), true, registration);
 	if (story_value(word, "gpujob")) {
 		registration->has_gpu_fault_job = true;
 		registration->gpu_fault_job = (uint32_t)strtoul(story_value(word, "gpujob"), NULL, 10);
