@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "proto/config/conf.h"
+#include "proto/config/repair_settings.h"
 #include "proto/value/handover.h"
 #include "proto/value/repair.h"
 #include "sched/node/power_programs.h"
@@ -86,9 +87,13 @@ static bool has_passed(struct review *r, const struct sch_node *n, int64_t since
 static bool boot_timed_out(struct review *r, const struct sch_node *n)
 {
 	int64_t elected = r->ev->st->cluster->leader_since_usec;
+	int64_t since_usec = n->row->power_usec > elected ? n->row->power_usec : elected;
 
-	return has_passed(r, n, n->row->power_usec > elected ? n->row->power_usec : elected,
-			  SCH_RESUME_TIMEOUT);
+	/* Few servers boot within the default ResumeTimeout. */
+	if (mu_repair_of(n->row)->phase == MU_PHASE(REBOOTING) &&
+	    !has_come(r, since_usec + mu_repair_settings(sch__conf(r->ev->st)).timeout_sec * SCH_USEC))
+		return false;
+	return has_passed(r, n, since_usec, SCH_RESUME_TIMEOUT);
 }
 
 /* Counts one node against RATE, in a window of a minute that opens with its first node. */

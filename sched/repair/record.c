@@ -77,6 +77,9 @@ void sch__repair_registered(struct sch_ev *ev, struct sch_node *n, bool has_rebo
 		return;
 	if (!mu_repair_hold(n->row) && !mu_repair_settings(sch__conf(ev->st)).test)
 		return;
+	/* A node that stays down gets no test, so it still needs a person. */
+	if (mu_repair_of(n->row)->phase == MU_PHASE(GIVEN_UP) && n->row->base_state == NODE_DOWN)
+		return;
 	if (has_rebooted)
 		take_out(ev, n, MU_CAUSE(BOOT), "rebooted");
 	if (sch__repair_has_fault(n->row))
