@@ -7,6 +7,7 @@
 #include "sched/node/reason.h"
 #include "sched/node/transition.h"
 #include "sched/state/cluster.h"
+#include "sched/state/conditions.h"
 #include "sched/state/digest.h"
 #include "sched/state/suspects.h"
 
@@ -135,10 +136,16 @@ enum sch_drain_result sch__drain_within_limits(struct sch_ev *ev, struct sch_nod
 	bool is_later = drain->ends_with_job || (row->resume_usec && drain->until_usec > row->resume_usec);
 	bool may_extend = row->resting && is_later && row->base_state != NODE_DOWN &&
 			  sch__since(ev->st, SCH_LEVEL_NODE_RULES);
+	/* The drain for a condition ends with a passed test. The verdict of that test's Prolog or Epilog must not. */
+	bool replaces_drain = j->is_node_test && !is_temporary &&
+			      drain->cause != MU__DRAIN_CAUSE__DRAIN_OTHER && sch__drained_for(row);
 
+	if (replaces_drain)
+		row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
 	if (is_temporary ? is_out && !may_extend : stays_drained(ev->st, row))
 		return SCH_DRAINED;
-	enum sch_drain_result result = row->resting ? SCH_DRAINED : check_limits(ev->st, ev->now, j, drain);
+	enum sch_drain_result result =
+	    row->resting || replaces_drain ? SCH_DRAINED : check_limits(ev->st, ev->now, j, drain);
 
 	if (result != SCH_DRAINED) {
 		sch__drain_set_withheld(ev->st, n, ev->now, j->id);

@@ -101,6 +101,10 @@ static struct sch_hold *copy_holds(struct sch_ev *ev, const struct sch_node *n)
 
 void sch__test_released(struct sch_ev *ev, struct sch_node *n)
 {
+	if (n->row->flags & NODE_FLAG_DRAIN && n->row->auto_drain_cause == MU__DRAIN_CAUSE__DRAIN_EPILOG) {
+		sch__test_stuck(ev, n);
+		return;
+	}
 	uint32_t count = n->hold_count;
 	const struct sch_hold *hold = copy_holds(ev, n);
 

@@ -21,7 +21,8 @@ void sch__test_cancel(struct sch_ev *ev, struct sch_job *test, const char *why);
 void sch__tests_yield(struct sch_ev *ev, const struct sch_job *job, const struct sch_alloc *alloc,
 		      uint32_t count);
 
-/* N has released its test, so the jobs that have waited for that begin. */
+/* N has released its test, so the jobs that have waited for that begin. If an Epilog has drained N, they go back to the
+ * queue instead. */
 void sch__test_released(struct sch_ev *ev, struct sch_node *n);
 
 /* The test on N does not end, so the jobs that wait for that go back to the queue. */
