@@ -41,7 +41,8 @@ measure() {
     figure=$(echo "$output" | sed -n 's/.*Avg bus bandwidth *: *\([0-9.]*\).*/\1/p' | head -n 1)
     [ -n "$figure" ] || fail "the $name all-reduce printed no bandwidth"
     median=$(peer_median "$name")
-    if [ -n "$median" ] && awk "BEGIN { exit !(100 * $figure < $LEAST_PERCENT * $median) }"; then
+    if awk -v figure="$figure" -v median="$median" -v least="$LEAST_PERCENT" \
+        'BEGIN { exit !(100 * figure < least * median) }'; then
         fail "the $name all-reduce reached $figure GB/s, and $median GB/s on its peers"
     fi
     figures="$figures $name $figure"

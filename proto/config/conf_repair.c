@@ -1,6 +1,8 @@
 /* proto/config/conf_repair.c: see conf_repair.h. */
 #include "proto/config/conf_repair.h"
 
+#include <string.h>
+
 #include "proto/config/repair_settings.h"
 
 int conf__check_repair(struct conf *c)
@@ -10,6 +12,9 @@ int conf__check_repair(struct conf *c)
 	if (settings.test && *settings.test != '/')
 		return conf__fail(c, MU_EINVAL,
 				  "MusterNodeTest=%s: give the absolute path of a script on the nodes",
+				  settings.test);
+	if (settings.test && strchr(settings.test, '=')) /* env(1) would run nothing, and succeed. */
+		return conf__fail(c, MU_EINVAL, "MusterNodeTest=%s: give a path without an equals sign",
 				  settings.test);
 	if (settings.program && *settings.program != '/')
 		return conf__fail(c, MU_EINVAL,

@@ -172,6 +172,7 @@ def test_broken_programs(t):
     c = t.cluster(controllers=1, nodes=1, settings={"MusterHeartbeat": "1", "KillWait": "1"})
     s = Site(c)
     s.configure(MusterNodeTest="test.sh").refused("MusterNodeTest=test.sh", "absolute path")
+    s.configure(MusterNodeTest="/opt/v=2/test.sh").refused("MusterNodeTest=/opt/v=2/test.sh", "equals sign")
     s.configure(MusterNodeTest=None, MusterNodeRepair="reboot").refused("RebootProgram")
     s.configure(MusterNodeTest=c.home + "/later", MusterNodeRepair=s.repair, MusterNodeTimeout="0:03").ok()
     s.wait_doctor("missing or not executable")
@@ -215,6 +216,10 @@ def test_shipped_node_test(t):
     check("dcgmi diag -r 2" in c.read(c.dir + "/spool/n4/node-test.0.out"), "dcgmi has not run")
     s.configure(MusterNodeTest=None).ok()
     wait_until("the end of the tests", 60, lambda: not c.run("squeue", "-h").ok().out)
+    # Any operator can edit the figures of the peers, so they stay text.
+    c.script(f"#!/bin/sh\nprintf 'n%s 2xNVIDIA_H100 local system(\":>{c.home}/ran\")\\n' 1 2 3\n", "sacct")
+    c.run("srun", "--gres=gpu:2", "env", "MUSTER_TEST_NODE=n4", script).ok()
+    check(not (s.home / "ran").exists(), "the script has run the text of an AdminComment")
 
 
 @test(sizes="full", build="plain", seconds=900, host="network")
