@@ -73,6 +73,32 @@ static const struct sch_resv *requested_reservation(struct sch_cycle *c, const s
 	return count ? c->choices[0] : NULL;
 }
 
+static enum sch_outcome try_place(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
+{
+	*p = (struct sch_placement){.job = p->job, .request = p->request};
+	size_t trial = sch__begin_trial_for(c, p->job, true);
+	enum sch_outcome outcome = sch__place(c, scope, p);
+
+	sch__journal_rollback(&c->journal, trial);
+	return outcome;
+}
+
+/* A job goes first only on HOMES, which may be NULL. If it has room just on other nodes, it has to borrow them at its place in
+ * the queue, and SCOPE gets those rights. */
+static enum sch_outcome place_or_borrow(struct sch_cycle *c, const struct sch_quota_holder *homes,
+					struct sch_scope *scope, struct sch_placement *p)
+{
+	enum sch_outcome outcome = try_place(c, scope, p);
+	struct sch_scope at_home = *scope;
+	struct sch_placement home = *p;
+
+	at_home.rights.homes = homes;
+	if (outcome != SCH_FITS || !homes || try_place(c, &at_home, &home) == SCH_FITS)
+		return outcome;
+	scope->rights = sch__job_rights(c->st, c->ledger, p->job, p->request->need.part);
+	return try_place(c, scope, p);
+}
+
 void sch__refusal_init(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
 		       struct mu_arena *arena, struct sch_refusal *ret)
 {
@@ -96,15 +122,12 @@ void sch__refusal_init(const struct sch_state *st, const struct sch_job *job, co
 		(void)sch__preview(c, job); /* This passes the jobs ahead. */
 	struct sch_scope scope = {sch__best_rights(c, sch__het_leader(st, job), part),
 				  .nodes = sch__nodes_open_to(c, job, &open)};
+	const struct sch_quota_holder *homes = scope.rights.homes;
 
 	scope.rights.homes = NULL; /* It may borrow the nodes that are not its homes. */
 	ret->p = (struct sch_placement){.job = job, .request = sch__cycle_request(c, job, part)};
-	if (!ret->p.request->reason && !job->het_count && sch__queue_is_open(sch__queue_of(c, part))) {
-		size_t trial = sch__begin_trial_for(c, job, true);
-
-		ret->outcome = sch__place(c, &scope, &ret->p);
-		sch__journal_rollback(&c->journal, trial);
-	}
+	if (!ret->p.request->reason && !job->het_count && sch__queue_is_open(sch__queue_of(c, part)))
+		ret->outcome = place_or_borrow(c, homes, &scope, &ret->p);
 	ret->p.limit_sec =
 	    sch__job_limit_may(job, part, least_sec) ? least_sec : sch__job_limit_in(job, part);
 	ret->p.resv = requested_reservation(c, job, ret->p.limit_sec);
