@@ -19,8 +19,8 @@ static bool has_waited_too_long(struct sch_review *r, const struct sch_replica *
 
 static void judge_ready_trial(struct sch_review *r, const struct sch_replica *trial)
 {
-	int64_t trial_usec =
-	    MU_MIN(trial->job->rare->service_terms->trial_sec * SCH_USEC, trial->length_usec / 4);
+	int64_t trial_usec = MU_MIN(trial->job->rare->service_terms->trial_sec * SCH_USEC,
+				    sch__fraction_usec(trial->length_usec, 4));
 	int64_t ready_usec = trial->row->ready_usec;
 
 	if (trial->row->lapse == MU_LAPSE(SILENT)) {
@@ -29,7 +29,8 @@ static void judge_ready_trial(struct sch_review *r, const struct sch_replica *tr
 	} else if (trial->row->lapse) {
 		sch__act_to_end(r, SCH_ACTION(STOP), trial, MU_REPLICA_EXIT(UNHEALTHY));
 	} else if (trial->row->is_held_back) {
-		if (!r->in[SCH_STAGE_LISTED].count || sch__has_come(r, ready_usec + trial_usec / 2))
+		if (!r->in[SCH_STAGE_LISTED].count ||
+		    sch__has_come(r, ready_usec + sch__fraction_usec(trial_usec, 2)))
 			sch__act(r, SCH_ACTION(LIST), trial->job);
 	} else if (sch__has_come(r, ready_usec + trial_usec)) {
 		sch__act(r, SCH_ACTION(ADOPT), trial->job);

@@ -39,7 +39,8 @@ static int64_t longest_drain_usec(const struct sch_state *st, const struct sch_r
 		return terms->drain_sec * SCH_USEC;
 	if (!sch__service_rows_are_complete(st))
 		return notice_usec;
-	return MU_MAX(MU_MIN(terms->drain_sec * SCH_USEC, replica->length_usec / 3), notice_usec);
+	return MU_MAX(MU_MIN(terms->drain_sec * SCH_USEC, sch__fraction_usec(replica->length_usec, 3)),
+		      notice_usec);
 }
 
 static void find_times(const struct sch_state *st, struct sch_replica *replica)
@@ -57,10 +58,12 @@ static void find_times(const struct sch_state *st, struct sch_replica *replica)
 	if (terms->has_signal)
 		replica->grace_usec = terms->signal_sec * SCH_USEC;
 	else
-		replica->grace_usec = MU_MIN(sch__reclaim_terms(st, job).grace_usec, length_usec / 4);
+		replica->grace_usec =
+		    MU_MIN(sch__reclaim_terms(st, job).grace_usec, sch__fraction_usec(length_usec, 4));
 	int64_t stopping_usec = replica->drain_usec + replica->grace_usec + SCH_REPLICA_MARGIN_SEC * SCH_USEC;
 
-	replica->leave_usec = since_usec + MU_MAX(length_usec - stopping_usec, length_usec / 2);
+	replica->leave_usec =
+	    since_usec + MU_MAX(length_usec - stopping_usec, sch__fraction_usec(length_usec, 2));
 }
 
 void sch__review_add(const struct sch_state *st, const struct sch_job *job, struct mu_buf *all)

@@ -68,6 +68,12 @@ void sch__review_add(const struct sch_state *st, const struct sch_job *job, stru
 struct sch_review sch__review_of(const struct sch_service_cycle *cycle, const struct sch_job *service,
 				 struct mu_buf *all);
 
+/* USEC / DIVISOR, rounded down to whole seconds like all other terms of a service. */
+static inline int64_t sch__fraction_usec(int64_t usec, int64_t divisor)
+{
+	return usec / divisor / SCH_USEC * SCH_USEC;
+}
+
 /* Whether USEC has come. If not, the service is reviewed again by then. */
 bool sch__has_come(struct sch_review *r, int64_t usec);
 /* Adds an action to the decision, and returns it. */

@@ -52,8 +52,8 @@ void sch__plan_turns(struct sch_review *r)
 		    sch__run_since(replica->job) + replica->length_usec - replica->leave_usec;
 		int64_t turn_usec = 2 * start_usec + stopping_usec + ROOM_WAIT_SEC * SCH_USEC;
 		int64_t in_place_usec = replica->leave_usec - turns * turn_usec;
-		int64_t last_usec =
-		    replica->leave_usec - start_usec * 5 / 4 - SCH_REPLICA_MARGIN_SEC * SCH_USEC;
+		int64_t last_usec = replica->leave_usec - sch__fraction_usec(start_usec * 5, 4) -
+				    SCH_REPLICA_MARGIN_SEC * SCH_USEC;
 
 		turns++;
 		if (!first)
