@@ -132,6 +132,8 @@ static void watch_replica(struct sch_simulation *s, const struct sch_node *n, co
 			s->next_end_usec = MU_MIN(s->next_end_usec, ready_usec);
 			return;
 		}
+		if (!start_sec)
+			s->guessed_usec = s->now_usec;
 		if (!start_sec &&
 		    j->time_limit_sec > 0) /* Successors come in the second half of the limit. */
 			s->rough_usec =
@@ -289,6 +291,8 @@ static bool decide(struct sch_simulation *s)
 	const Mu__Decided *decided = event->decided;
 
 	s->steps_left -= decided->steps;
+	/* A replica that gets ready causes a cycle, which may start a job that the last one has left. */
+	s->is_rough = s->is_rough || (decided->n_start && s->guessed_usec == s->now_usec);
 	for (size_t i = 0; i < decided->n_start; i++)
 		note_start(s, decided->start[i], &starts);
 	if (!apply(s, event, NULL))

@@ -20,6 +20,7 @@ struct sch_simulation {
 	bool is_rough; /* it has left out boots or recalculations of priorities, or the steps have run out */
 	int64_t next_end_usec;	/* of a running job, or of a start-up; INT64_MAX: none has one */
 	int64_t rough_usec;	/* from then on, a start-up time that it has guessed can matter */
+	int64_t guessed_usec;	/* when it last let a replica get ready after such a time */
 	int64_t least_steps;	/* it overdraws so far to fill the nodes that it has just freed */
 	int64_t priority_steps; /* spent at times when only priorities were due */
 	struct mu_map lengths;	/* of runs, as int64_t seconds by job and attempt */
