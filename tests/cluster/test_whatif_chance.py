@@ -31,7 +31,7 @@ NEGLIGIBLE = [("--set", "PriorityWeight%s=%d" % (name, weight)) for name, weight
 REAL = [(("--add-nodes", "gpu[09-12]"), -1), (("--set", "AccountingStorageEnforce=limits", "qos:normal:GrpTRES=gres/gpu=40"), 1)]
 SETTINGS = ["SchedulerType=sched/builtin", "MusterSchedulerPolicy=responsive", "PriorityWeightFairshare=0", "PriorityWeightAge=0",
             "PriorityWeightJobSize=1000000", "PreemptExemptTime=0", "PreemptExemptTime=12:00:00", "SchedulerParameters=bf_max_job_test=1",
-            "PriorityType=priority/basic", "PriorityDecayHalfLife=01:00:00"]
+            "PriorityType=priority/basic", "PriorityWeightTRES=gres/gpu=1000000"]
 
 
 def simulate(t, name, *workload):
