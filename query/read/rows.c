@@ -91,8 +91,11 @@ static int open_quotas_for(struct job_listing *l, struct mu_view row)
 		return 0;
 	uint64_t state = pick_number(row, PB_JobRow_state);
 	bool is_needed = state == JOB_RUNNING || state == JOB_SUSPENDED || wants_field(l, PB_JobRow_quota);
+	int code = is_needed ? quotas_open(l->a, &l->quotas) : 0;
 
-	return is_needed ? quotas_open(l->a, &l->quotas) : 0;
+	if (l->quotas.partial && !l->a->query->page_bytes) /* Each page has to load all running jobs. */
+		l->a->limit = ANSWER_PAGE_MAX;
+	return code;
 }
 
 /* Appends the job's quota and borrowing to OUT, which has its other fields. */
