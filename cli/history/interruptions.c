@@ -11,11 +11,13 @@
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/client/query_fields.h"
 #include "cli/client/safe_text.h"
 #include "cli/history/period.h"
 #include "cli/history/runs.h"
 #include "proto/base/map.h"
 #include "proto/value/run_xids.h"
+#include "proto/value/states.h"
 
 enum { RUN_KEY_BYTES = 12 };
 #define HOUR_USEC 3.6e9
@@ -161,15 +163,36 @@ static void add_to(struct sum *sum, const struct interruption *x, int64_t resume
 		sum->longest_resume_usec = resume_usec;
 }
 
+static void add_running_job(void *arg, struct mu_view bytes)
+{
+	struct report *r = arg;
+
+	mu_arena_reset(&r->scratch);
+	const Mu__JobRow *job = cli_unpack(r->cli, &mu__job_row__descriptor, bytes, &r->scratch);
+
+	r->malformed |= !job;
+	if (job && job->restarts)
+		note_restart(r, job);
+}
+
+/* The running jobs come first, so that one that ends meanwhile is not missed. */
+static int read_runs(struct report *r, struct mu_err *err)
+{
+	Mu__Query running = MU__QUERY__INIT, ended = runs_query_ended(r->from_usec, &r->cli->arena);
+
+	running.has_what = running.has_slim = running.slim = true;
+	running.what = MU__WHAT__WHAT_JOBS;
+	running.state = (uint32_t[]){JOB_RUNNING, JOB_SUSPENDED};
+	running.n_state = 2;
+	cli_job_fields_add(&running, "id_cycle restarts start_usec", &r->cli->arena);
+	int rc = cli_query(r->cli, &running, add_running_job, r, err);
+
+	return rc ? rc : cli_query(r->cli, &ended, add_record, r, err);
+}
+
 static int collect(struct report *r, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
-
-	query.has_what = query.has_from_usec = true;
-	query.has_slim = query.slim = query.has_duplicates = query.duplicates = true;
-	query.what = MU__WHAT__WHAT_ACCT;
-	query.from_usec = r->from_usec;
-	int rc = cli_query(r->cli, &query, add_record, r, err);
+	int rc = read_runs(r, err);
 	const struct job_run *shrunk = (const void *)r->shrunk.data;
 
 	for (size_t i = 0; !rc && i < r->shrunk.len / sizeof *shrunk; i++)

@@ -15,6 +15,21 @@
 #include "proto/value/states.h"
 #include "proto/value/why_obstacle.h"
 
+Mu__Query runs_query_ended(int64_t from_usec, struct mu_arena *arena)
+{
+	Mu__Query query = MU__QUERY__INIT;
+
+	query.has_what = query.has_from_usec = true;
+	query.has_slim = query.slim = query.has_duplicates = query.duplicates = true;
+	query.what = MU__WHAT__WHAT_ACCT;
+	query.from_usec = from_usec;
+	query.state = mu_arena_alloc(arena, (JOB_STAGE_OUT + 1) * sizeof *query.state);
+	for (uint32_t state = 0; state <= JOB_STAGE_OUT; state++)
+		if (state != JOB_PENDING && state != JOB_RUNNING && state != JOB_SUSPENDED)
+			query.state[query.n_state++] = state;
+	return query;
+}
+
 /* Tasks that were killed because the run had ended are no cause. Only steps that began from SINCE_USEC on count. */
 static const Mu__StepRow *first_failed_step(const Mu__HistRow *record, int64_t since_usec)
 {

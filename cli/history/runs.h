@@ -24,6 +24,9 @@ struct job_run {
 	size_t cause_len;	 /* of the first words of TEXT, which name the cause */
 };
 
+/* Asks for the records of all runs from FROM_USEC on, but not for the jobs that are pending, running or suspended. */
+Mu__Query runs_query_ended(int64_t from_usec, struct mu_arena *arena);
+
 /* A run that shrank has a record for each of its sizes. */
 struct whole_run {
 	Mu__JobRow job;			     /* the last record, with the start and the nodes of the first */

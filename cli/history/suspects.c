@@ -12,6 +12,7 @@
 #include "cli/client/safe_text.h"
 #include "cli/format/column.h"
 #include "cli/history/period.h"
+#include "cli/history/runs.h"
 #include "cli/history/suspect_stats.h"
 #include "proto/base/min_max.h"
 #include "proto/config/conf.h"
@@ -103,12 +104,9 @@ static void add_record(void *arg, struct mu_view bytes)
 
 static int read_records(struct search *s, struct mu_err *err)
 {
-	Mu__Query query = MU__QUERY__INIT;
+	Mu__Query query = runs_query_ended(s->from_usec, &s->cli->arena);
 
-	query.has_what = query.has_from_usec = query.has_to_usec = true;
-	query.has_slim = query.slim = query.has_duplicates = query.duplicates = true;
-	query.what = MU__WHAT__WHAT_ACCT;
-	query.from_usec = s->from_usec;
+	query.has_to_usec = true;
 	query.to_usec = s->to_usec;
 	query.node = &s->nodes;
 	query.n_node = s->nodes != NULL;

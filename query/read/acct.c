@@ -221,6 +221,13 @@ static void living_done(struct living *w)
 	mu_buf_free(&w->row);
 }
 
+/* Whether only jobs that are now in one of the query's states can be in its window. */
+static bool asks_for_present_states(const Mu__Query *q)
+{
+	return !answer_any_number(q->state, q->n_state, JOB_PENDING) && !answer_any_number(q->state, q->n_state, JOB_RUNNING) &&
+	       !answer_any_number(q->state, q->n_state, JOB_SUSPENDED);
+}
+
 static int all_living(struct answer *a, struct mu_view after)
 {
 	MU_CLEANUP(living_done) struct living w = {.a = a, .steps = {.a = a}};
@@ -229,6 +236,8 @@ static int all_living(struct answer *a, struct mu_view after)
 	size_t state_count = 0;
 	int code = a->source.has_live ? 0 : source_each(&a->source, SCH_ROW_STEP, none, none, collect_step, &w.steps, a->err);
 
+	if (!code && asks_for_present_states(a->query))
+		return answer_each_job(a, a->query->state, a->query->n_state, after, walk_living, &w);
 	/* On a first page of the present, history has all jobs that have ended. */
 	for (uint32_t state = 0; state <= JOB_STAGE_OUT && !state_first(a) && a->source.pos == a->first_pos; state++)
 		if (!mu_job_state_ended(state))

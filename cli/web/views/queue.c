@@ -339,6 +339,8 @@ static int find_borrowing(struct queue *q, const struct entry *entries, size_t c
 	Mu__Query query = view_query(MU__WHAT__WHAT_JOBS);
 	uint32_t ids[LIMIT_MAX] = {0};
 
+	if (web_query_flag(q->request, "without_borrowing"))
+		return 0;
 	query.job = ids;
 	for (size_t i = 0; i < count && !q->ended; i++)
 		if (!entries[i].group && entries[i].rank == RANK_STARTED)

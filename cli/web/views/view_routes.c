@@ -43,6 +43,7 @@ static const struct web_param queue_params[] = {
      "state, id, priority, submit, cpus, gpus or idle; with a leading - for descending order"},
     {"offset", WEB_TEXT, NULL, "How many jobs to skip"},
     {"limit", WEB_TEXT, NULL, "How many jobs to list: 100 by default, 1000 at most"},
+    {"without_borrowing", WEB_FLAG, NULL, "Leave borrowing out, which saves working out the quotas"},
     {0},
 };
 

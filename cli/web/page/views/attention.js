@@ -66,7 +66,8 @@ export function attentionView() {
       };
       draw();
       update(controllers, controllerCard(reply));
-      const [queue, found] = await Promise.all([get("queue", { at, sort: "-idle", limit: IDLE_JOBS_MAX }), loadSuspects(moment, SLOW_REFRESH_MSEC),
+      const [queue, found] = await Promise.all([get("queue", { at, sort: "-idle", limit: IDLE_JOBS_MAX, without_borrowing: "true" }),
+        loadSuspects(moment, SLOW_REFRESH_MSEC),
         loadInterruptions(moment).then((interruptions) => update(faults, faultCards(interruptions)))]);
       slow = { queue, suspects: found.suspects };
       draw();
