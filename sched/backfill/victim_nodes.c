@@ -36,13 +36,13 @@ struct preemptor {
 static uint64_t key_of(const struct preemptor *p)
 {
 	const struct sch_state *st = p->c->st;
-	uint64_t lower = 0;
 
-	if (p->takes_lower && st->config.preempt_by == SCH_BY_QOS)
-		lower = sch__qos(st, sch__text(p->job->qos))->row->id;
-	else if (p->takes_lower)
-		lower = sch__tier(p->part);
-	return lower << 2 | (uint64_t)p->takes_lower << 1 | p->takes_borrowers;
+	if (!p->takes_lower)
+		return p->takes_borrowers;
+	uint64_t lower = st->config.preempt_by == SCH_BY_QOS ? sch__qos(st, sch__text(p->job->qos))->row->id
+							     : sch__tier(p->part);
+
+	return lower << 2 | 2 | p->takes_borrowers;
 }
 
 static void preemptor_init(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
