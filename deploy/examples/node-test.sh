@@ -6,6 +6,7 @@ DIAG_LEVEL=2       # dcgmi diag -r
 LEAST_PERCENT=90   # of the peers' median
 LEAST_PEERS=3      # with fewer, any figure passes
 SIZES="-b 512M -e 2G -f 2"
+PATH=/opt/muster/bin:$PATH # where the tar file's commands are, if you use it
 
 note() {
     echo "$1"
@@ -17,13 +18,29 @@ fail() {
     exit 1
 }
 
+# Exit code 126 says that the test could not run, which causes no repair.
+cannot_run() {
+    note "$1"
+    exit 126
+}
+
+# check_status STATUS WHAT: a program that lacks a library exits with 127.
+check_status() {
+    case $1 in
+    0) ;;
+    126 | 127) cannot_run "$2 could not be started (exit code $1)" ;;
+    *) fail "$2 exited with $1" ;;
+    esac
+}
+
 installed() {
     command -v "$1" >/dev/null
 }
 
 # Prints the median of figure $1 over the peers, each with its latest test. Prints nothing if there are too few.
 peer_median() {
-    sacct -X -n -P --user=root --name=node-test --state=COMPLETED -S now-7days -E now -o AdminComment |
+    passed=$(sacct -X -n -P --user=root --name=node-test --state=COMPLETED -S now-7days -E now -o AdminComment) || return
+    printf '%s\n' "$passed" |
         awk -v node="$MUSTER_TEST_NODE" -v kind="$kind" -v name="$1" '
             $1 != node && $2 == kind { for (i = 3; i < NF; i += 2) if ($i == name) latest[$1] = $(i + 1) }
             END { for (peer in latest) print latest[peer] }' |
@@ -37,10 +54,10 @@ measure() {
     output=$("$@" 2>&1)
     status=$?
     echo "$output"
-    [ "$status" = 0 ] || fail "the $name all-reduce exited with $status"
+    check_status "$status" "the $name all-reduce"
     figure=$(echo "$output" | sed -n 's/.*Avg bus bandwidth *: *\([0-9.]*\).*/\1/p' | head -n 1)
     [ -n "$figure" ] || fail "the $name all-reduce printed no bandwidth"
-    median=$(peer_median "$name")
+    median=$(peer_median "$name") || cannot_run "sacct could not list the tests of the peers"
     if awk -v figure="$figure" -v median="$median" -v least="$LEAST_PERCENT" \
         'BEGIN { exit !(100 * figure < least * median) }'; then
         fail "the $name all-reduce reached $figure GB/s, and $median GB/s on its peers"
@@ -53,11 +70,18 @@ if [ "$gpus" = 0 ]; then
     echo "$MUSTER_TEST_NODE has no GPUs to test"
     exit 0
 fi
+# Slurm's commands would find no peers, and note() would change one of Slurm's jobs.
+if [ "$(sacct -X -n -P -j "$SLURM_JOB_ID" -o JobName)" != "$SLURM_JOB_NAME" ]; then
+    echo "sacct does not find job $SLURM_JOB_ID. Put Muster's commands first in the PATH of $0."
+    exit 126
+fi
 kind="${gpus}x$(nvidia-smi --query-gpu=name --format=csv,noheader 2>/dev/null | head -n 1 | tr ' ' _)"
 figures=
 
 if installed dcgmi; then
-    dcgmi diag -r "$DIAG_LEVEL" || fail "dcgmi diag -r $DIAG_LEVEL exited with $?"
+    dcgmi group -l >/dev/null || cannot_run "dcgmi cannot reach nv-hostengine; start the service nvidia-dcgm"
+    dcgmi diag -r "$DIAG_LEVEL"
+    check_status $? "dcgmi diag -r $DIAG_LEVEL"
 fi
 # shellcheck disable=SC2086
 if installed all_reduce_perf && [ "$gpus" -gt 1 ]; then

@@ -217,9 +217,22 @@ def test_shipped_node_test(t):
     s.configure(MusterNodeTest=None).ok()
     wait_until("the end of the tests", 60, lambda: not c.run("squeue", "-h").ok().out)
     # Any operator can edit the figures of the peers, so they stay text.
-    c.script(f"#!/bin/sh\nprintf 'n%s 2xNVIDIA_H100 local system(\":>{c.home}/ran\")\\n' 1 2 3\n", "sacct")
+    knows_job = '#!/bin/sh\ncase "$*" in *JobName) echo "$SLURM_JOB_NAME"; exit ;; esac\n'
+    c.script(f"{knows_job}printf 'n%s 2xNVIDIA_H100 local system(\":>{c.home}/ran\")\\n' 1 2 3\n", "sacct")
     c.run("srun", "--gres=gpu:2", "env", "MUSTER_TEST_NODE=n4", script).ok()
     check(not (s.home / "ran").exists(), "the script has run the text of an AdminComment")
+    for program, text, code, message in (
+            ("all_reduce_perf", "#!/bin/sh\nexit 1\n", 1, "all-reduce exited with 1"),
+            ("all_reduce_perf", "#!/bin/sh\nexit 127\n", 126, "all-reduce could not be started"),
+            ("dcgmi", '#!/bin/sh\n[ "$1" != diag ] || exit 226\n', 1, "exited with 226"),
+            ("dcgmi", "#!/bin/sh\nexit 235\n", 126, "cannot reach nv-hostengine"),
+            ("sacct", knows_job + "exit 1\n", 126, "could not list the tests of the peers"),
+            ("sacct", "#!/bin/sh\n", 126, "Put Muster's commands first")):
+        working = c.read(program)
+        c.script(text, program)
+        out = c.run("srun", "--gres=gpu:2", "sh", "-c", f"MUSTER_TEST_NODE=n4 {script}; echo code $?").ok().out
+        check(message in out and out.endswith(f"code {code}\n"), "with a broken %s, the script prints %r", program, out)
+        c.script(working, program)
 
 
 @test(sizes="full", build="plain", seconds=900, host="network")
