@@ -2,6 +2,7 @@
 #include "cli/history/why_story.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "cli/client/people.h"
 #include "cli/history/event_stream.h"
@@ -9,6 +10,7 @@
 #include "proto/base/min_max.h"
 #include "proto/base/printable.h"
 #include "proto/value/states.h"
+#include "proto/value/why.h"
 #include "proto/value/why_event.h"
 #include "proto/value/why_phrases.h"
 #include "proto/value/why_share.h"
@@ -40,18 +42,59 @@ int64_t why_extend_wait(Mu__WhyRow *why, int64_t now_usec)
 
 struct request {
 	struct cli *cli;
-	uint32_t part;
+	const Mu__WaitEvent *origin;
+	const char *user; /* of the job that waits */
 	struct mu_buf *out;
 };
+
+static bool is_same(const char *a, const char *b)
+{
+	return a && b && strcmp(a, b) == 0;
+}
+
+static bool is_about_origin(const struct request *r, const Mu__AccountsChange *change)
+{
+	const char *name = r->origin->name;
+
+	if (r->origin->kind == MU_WAIT_EVENT(QOS_CHANGED))
+		return change->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS && is_same(change->qos->name, name);
+	if (change->kind_case != MU__ACCOUNTS_CHANGE__KIND_ASSOC || !change->assoc->limits)
+		return false;
+	const char *user = change->assoc->user;
+
+	return is_same(change->assoc->account, name) && (!user || !*user || is_same(user, r->user));
+}
+
+/* The changes of ROW, without those to other accounts, users and QOS. */
+static struct event_changes changes_of_origin(const struct request *r, const Mu__EventRow *row)
+{
+	if (row->event->kind_case != MU__EVENT__KIND_ACCOUNTS_CHANGED)
+		return event_changes(r->cli, row);
+	struct mu_arena *arena = &r->cli->arena;
+	const Mu__AccountsChanged *all = row->event->accounts_changed;
+	Mu__EventRow *copy = mu_arena_dup(arena, row, sizeof *row);
+	Mu__AccountsChanged *kept = mu_arena_dup(arena, all, sizeof *all);
+
+	copy->event = mu_arena_dup(arena, row->event, sizeof *row->event);
+	copy->event->accounts_changed = kept;
+	kept->change = (Mu__AccountsChange **)mu_arena_alloc(arena, (all->n_change + 1) * sizeof(void *));
+	kept->n_change = 0;
+	for (size_t i = 0; i < all->n_change; i++)
+		if (is_about_origin(r, all->change[i]))
+			kept->change[kept->n_change++] = all->change[i];
+	return kept->n_change ? event_changes(r->cli, copy) : (struct event_changes){0};
+}
 
 static int print_request(void *arg, const Mu__EventRow *row, struct mu_err *err)
 {
 	const struct request *r = arg;
 
-	if (row->part != r->part || !row->event->kind_case)
+	if (row->part != r->origin->by->part || !row->event->kind_case)
 		return 0;
-	struct event_changes changes = event_changes(r->cli, row);
+	struct event_changes changes = changes_of_origin(r, row);
 
+	if (!changes.count)
+		return 0;
 	if (changes.count != 1 || row->event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED ||
 	    !changes.item->settings.count) {
 		bool has_more = changes.count > CHANGES_MAX;
@@ -74,9 +117,10 @@ static int print_request(void *arg, const Mu__EventRow *row, struct mu_err *err)
 }
 
 /* An error only leaves the settings out. */
-static void print_settings(struct cli *c, const Mu__WaitEvent *event, struct mu_buf *out)
+static void print_settings(struct cli *c, const Mu__JobRow *job, const Mu__WaitEvent *event,
+			   struct mu_buf *out)
 {
-	struct request request = {c, event->by->part, out};
+	struct request request = {c, event, job->user, out};
 	struct event_stream stream = {
 	    .cli = c, .from = event->by->pos, .to = event->by->pos, .event = print_request, .arg = &request};
 	int64_t now_usec = c->now_usec;
@@ -103,7 +147,7 @@ static const char *event_text(struct cli *c, const Mu__WhyRow *why, const Mu__Wa
 
 	mu_why_event(why->job, event, &text);
 	if (mu_wait_event_type(event->kind)->has_settings)
-		print_settings(c, event, &text);
+		print_settings(c, why->job, event, &text);
 	return masked(c, &text);
 }
 

@@ -1,6 +1,8 @@
 /* query/read/wait_event.c: see wait_event.h. */
 #include "query/read/wait_event.h"
 
+#include <string.h>
+
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/why.h"
@@ -92,22 +94,22 @@ static void describe_action(bool creates, bool deletes, Mu__WaitEvent *row)
 		row->by->what = (char *)(creates ? "was created" : "was deleted");
 }
 
-/* A request for several accounts or QOS gets no name. */
-static void name_accounting_change(const Mu__AccountsChanged *changed, Mu__WaitEvent *row)
+void story_name_accounting_change(const Mu__AccountsChanged *request, const Mu__AccountsChange *change,
+				  Mu__WaitEvent *row)
 {
-	const Mu__AccountsChange *only = changed->n_change == 1 ? changed->change[0] : NULL;
-
-	if (only && only->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS) {
+	if (change->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS) {
 		row->kind = MU_WAIT_EVENT(QOS_CHANGED);
-		row->name = only->qos->name;
-		describe_action(only->qos->create, false, row);
-	} else if (only && only->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC) {
-		row->name = only->assoc->account;
-	} else if (changed->n_change == 2 &&
-		   changed->change[0]->kind_case == MU__ACCOUNTS_CHANGE__KIND_ACCOUNT &&
-		   changed->change[1]->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC) {
-		row->name = changed->change[0]->account->name;
-		describe_action(changed->change[0]->account->create, false, row);
+		row->name = change->qos->name;
+		describe_action(change->qos->create, false, row);
+		return;
+	}
+	row->name = change->assoc->account;
+	for (size_t i = 0; i < request->n_change; i++) {
+		const Mu__AccountsChange *other = request->change[i];
+
+		if (other->kind_case == MU__ACCOUNTS_CHANGE__KIND_ACCOUNT && other->account->name &&
+		    strcmp(other->account->name, row->name) == 0)
+			describe_action(other->account->create, false, row);
 	}
 }
 
@@ -136,8 +138,6 @@ Mu__WaitEvent *story_describe_event(struct story *s, const struct logged_event *
 	} else if (face.kind == MU__EVENT__KIND_PARTITION_UPDATE && event->partition_update->conf) {
 		row->name = event->partition_update->conf->name;
 		describe_action(event->partition_update->create, event->partition_update->remove, row);
-	} else if (face.kind == MU__EVENT__KIND_ACCOUNTS_CHANGED) {
-		name_accounting_change(event->accounts_changed, row);
 	}
 	return row;
 }

@@ -34,6 +34,9 @@ struct logged_event {
 int story_read_event(struct story *s, uint64_t pos, uint32_t part, struct logged_event *ret);
 /* LOGGED with its kind, name and author, but without a job. */
 Mu__WaitEvent *story_describe_event(struct story *s, const struct logged_event *logged);
+/* A REQUEST can change many accounts or QOS. Names ROW after its CHANGE, which is to a QOS or an association. */
+void story_name_accounting_change(const Mu__AccountsChanged *request, const Mu__AccountsChange *change,
+				  Mu__WaitEvent *row);
 
 /* The names of JOB, which may be NULL. NULL if the caller may not see it. */
 Mu__WaitJob *story_describe_job(struct answer *a, const Mu__JobRow *job);

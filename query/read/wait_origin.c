@@ -91,6 +91,16 @@ static bool changes_accounting(const Mu__AccountsChange *change, const Mu__JobRo
 	return o->n_quota && is_same(assoc->account, o->quota[0]->account) && sets_quota(assoc->limits, o);
 }
 
+/* The first change of REQUEST that O rests on, or NULL. */
+static const Mu__AccountsChange *find_accounting_change(const Mu__AccountsChanged *request,
+							const Mu__JobRow *job, const Mu__Obstacle *o)
+{
+	for (size_t i = 0; i < request->n_change; i++)
+		if (changes_accounting(request->change[i], job, o))
+			return request->change[i];
+	return NULL;
+}
+
 static bool changes_partition(const Mu__PartitionConf *conf, const Mu__Obstacle *o)
 {
 	if (!conf || !is_same(conf->name, o->partition))
@@ -126,10 +136,7 @@ static bool changes_setting(const struct search *search, const struct logged_eve
 
 	switch (event->kind_case) {
 	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
-		for (size_t i = 0; i < event->accounts_changed->n_change; i++)
-			if (changes_accounting(event->accounts_changed->change[i], search->s->why->job, o))
-				return true;
-		return false;
+		return find_accounting_change(event->accounts_changed, search->s->why->job, o) != NULL;
 	case MU__EVENT__KIND_PARTITION_UPDATE:
 		return changes_partition(event->partition_update->conf, o);
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
@@ -183,7 +190,8 @@ static int set_origin(struct story *s, Mu__WaitEvent *event, uint32_t id, Mu__Wa
 	describe_effect(part->obstacle, job, event);
 	part->origin = event;
 	for (size_t i = 0; i < s->row->n_origin; i++)
-		if (s->row->origin[i]->by->pos == event->by->pos)
+		if (s->row->origin[i]->by->pos == event->by->pos &&
+		    (!event->name || is_same(s->row->origin[i]->name, event->name)))
 			return 0;
 	s->row->origin[s->row->n_origin++] = event;
 	return 0;
@@ -216,6 +224,12 @@ static int try_action(struct search *search, uint64_t pos, uint32_t index)
 		if (logged.event->kind_case ==
 		    MU__EVENT__KIND_RESERVATION_CHANGED) /* It may have got its name later. */
 			event->name = part->obstacle->name;
+		if (logged.event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED) {
+			const Mu__AccountsChanged *request = logged.event->accounts_changed;
+
+			story_name_accounting_change(
+			    request, find_accounting_change(request, job, part->obstacle), event);
+		}
 		code = set_origin(search->s, event, id, part);
 	}
 	return code;

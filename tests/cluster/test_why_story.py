@@ -155,6 +155,11 @@ def test_story_of_creations(t):
     act(c, "sacctmgr -i add user %s account=new" % USER)
     for kind in ("partition", "QOS", "account"):
         has(c.run("muster", "why", submit(c, "--%s=new" % kind.lower())).ok().out, "%s new was created by %s" % (kind, ADMIN))
+    act(c, "sacctmgr -i add account language,vision,speech GrpJobs=0")
+    act(c, "sacctmgr -i add user %s account=speech" % USER)
+    told = c.run("muster", "why", submit(c, "--account=speech")).ok().out
+    has(told, "account speech was created by %s (create association speech GrpJobs=0" % ADMIN)
+    check("language" not in told and "vision" not in told, "muster why quotes other accounts: %s", told)
     act(c, "scancel -u " + USER)
 
 
