@@ -225,6 +225,8 @@ def test_page_idle_gpus(t):
     for order, expected in (("-idle", [(job, 1), (busy, 0)]), ("idle", [(busy, 0), (job, 1)])):
         rows = client.get(rest.MUSTER + "queue?sort=" + order).ok()["jobs"]
         equal([(row["job_id"], row["gpus_idle"]) for row in rows], expected, "the queue by " + order)
+    by_time = client.get(rest.MUSTER + "queue?sort=idle_time&limit=1").ok()
+    equal(([row["job_id"] for row in by_time["jobs"]], by_time["idle_jobs"]), ([busy], 1), "the job that is idle least, and the idle jobs")
     b.go("/queue?sort=-idle")
     use(c, "n1", 0)
     b.wait_for("td .gpu-use", "0% 1 idle")

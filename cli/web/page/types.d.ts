@@ -40,7 +40,7 @@ interface HoldersReply extends Reply { jobs: Holder[]; gpu_use: { job: number; p
 interface Budget { account: string; user: string; tres: string; limit_minutes: number; left_minutes: number; qos: string; partition: string }
 interface QueueReply extends Reply {
   total: number; offset: number; running: number; pending: number; reasons: { reason: string; count: number }[]; jobs: Job[];
-  troubled_services: Job[];
+  troubled_services: Job[]; idle_jobs?: number;
 }
 
 type SpanKind = "job" | "planned" | "reserved" | "drained" | "down";

@@ -25,9 +25,10 @@
 #include "proto/value/states.h"
 
 enum { LIMIT_DEFAULT = 100, LIMIT_MAX = 1000, JOB_NODES_MAX = 1000000, NAMED_NODES_MAX = 1000 };
-enum order { BY_STATE, BY_ID, BY_PRIORITY, BY_SUBMIT, BY_CPUS, BY_GPUS, BY_IDLE, ORDERS };
+enum order { BY_STATE, BY_ID, BY_PRIORITY, BY_SUBMIT, BY_CPUS, BY_GPUS, BY_IDLE, BY_IDLE_TIME, ORDERS };
 
-static const char *const order_names[ORDERS] = {"state", "id", "priority", "submit", "cpus", "gpus", "idle"};
+static const char *const order_names[ORDERS] = {"state", "id",	 "priority", "submit",
+						"cpus",	 "gpus", "idle",     "idle_time"};
 
 /* The tasks of an array, or the replicas of a service. */
 struct group {
@@ -50,7 +51,7 @@ struct entry {
 	int64_t tie_key; /* of two rows of one rank, that with the lower key shows the group */
 };
 
-/* A running job, for the order by idle GPUs. */
+/* A running job, for the orders by idle GPUs. */
 struct holder {
 	uint32_t id;
 	size_t entry;
@@ -107,9 +108,15 @@ static int read_order(struct queue *q)
 	for (q->order = 0; q->order < ORDERS; q->order++)
 		if (strcasecmp(text + q->descending, order_names[q->order]) == 0)
 			return 0;
-	return mu_fail(&q->request->err, MU_EINVAL,
-		       "Invalid sort: \"%.64s\"; expected state, id, priority, submit, cpus, gpus or idle",
-		       text);
+	return mu_fail(
+	    &q->request->err, MU_EINVAL,
+	    "Invalid sort: \"%.64s\"; expected state, id, priority, submit, cpus, gpus, idle or idle_time",
+	    text);
+}
+
+static bool is_by_idle_gpus(const struct queue *q)
+{
+	return q->order == BY_IDLE || q->order == BY_IDLE_TIME;
 }
 
 static int64_t sort_key(enum order order, const Mu__JobRow *job)
@@ -126,6 +133,7 @@ static int64_t sort_key(enum order order, const Mu__JobRow *job)
 	case BY_GPUS:
 		return (int64_t)view_job_gpus(job);
 	case BY_IDLE: /* see add_idle_gpus */
+	case BY_IDLE_TIME:
 		return 0;
 	default: /* pending jobs by priority, then the others by latest start */
 		return job->state == JOB_PENDING ? INT64_MIN / 2 - job->priority : -job->start_usec;
@@ -254,7 +262,7 @@ static void take_job(void *arg, struct mu_view row)
 	enum rank rank = rank_of(job);
 	int64_t tie_key = rank == RANK_PLANNED ? job->plan_start_usec : key;
 
-	if (q->order == BY_IDLE && job->state == JOB_RUNNING)
+	if (is_by_idle_gpus(q) && job->state == JOB_RUNNING)
 		mu_buf_add(&q->holders, &holder, sizeof holder);
 	if (group && !job->service)
 		job_group_add(&group->counts, job);
@@ -353,21 +361,28 @@ static int find_borrowing(struct queue *q, const struct entry *entries, size_t c
 	return code && code != MU_EJOBID ? mu_fail(&q->request->err, code, "%s", err.text) : 0;
 }
 
-/* Adds the idle GPUs of its jobs to the key of each entry. */
-static void add_idle_gpus(struct queue *q)
+/* Adds the idle GPUs of its jobs, or their idle seconds, to the key of each entry. Returns how many jobs have any. */
+static size_t add_idle_gpus(struct queue *q)
 {
 	const struct holder *holders = (const struct holder *)q->holders.data;
 	struct entry *entries = (struct entry *)q->entries.data;
-	size_t count = q->holders.len / sizeof *holders;
+	size_t count = q->holders.len / sizeof *holders, idle_jobs = 0;
 	uint32_t *ids = mu_arena_alloc(&q->request->arena, (count + 1) * sizeof *ids);
 
 	for (size_t i = 0; i < count; i++)
 		ids[i] = holders[i].id;
 	struct view_gpu_use use = view_gpu_use_of_jobs(q->request, ids, count);
 
-	for (size_t i = 0, next = 0; entries && i < count && next < use.count; i++)
-		if (use.item[next]->job == ids[i])
-			entries[holders[i].entry].key += use.item[next++]->idle;
+	for (size_t i = 0, next = 0; entries && i < count && next < use.count; i++) {
+		if (use.item[next]->job != ids[i])
+			continue;
+		int64_t gpus = use.item[next]->idle, sec = use.item[next]->idle_sec;
+
+		entries[holders[i].entry].key += q->order == BY_IDLE_TIME ? gpus * sec : gpus;
+		idle_jobs += gpus > 0;
+		next++;
+	}
+	return idle_jobs;
 }
 
 static void recount_task(void *arg, const Mu__JobRow *task)
@@ -494,8 +509,8 @@ static int write_page(struct queue *q, size_t offset, size_t limit)
 {
 	struct entry *all = (struct entry *)q->entries.data, *entries = all ? all + q->unfinished : NULL;
 	size_t count = entries ? q->entries.len / sizeof *entries - q->unfinished : 0;
+	size_t idle_jobs = add_idle_gpus(q);
 
-	add_idle_gpus(q);
 	for (size_t i = 0; i < count && q->descending; i++)
 		entries[i].key = -entries[i].key;
 	if (count)
@@ -518,6 +533,8 @@ static int write_page(struct queue *q, size_t offset, size_t limit)
 	json_unsigned(&j, "offset", offset);
 	json_unsigned(&j, "running", q->running);
 	json_unsigned(&j, "pending", q->pending);
+	if (is_by_idle_gpus(q))
+		json_unsigned(&j, "idle_jobs", idle_jobs);
 	write_reasons(&j, &q->reasons);
 	json_array(&j, "jobs");
 	for (size_t i = offset; i < count && i < offset + limit; i++)

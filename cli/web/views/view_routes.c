@@ -40,7 +40,8 @@ static const struct web_param queue_params[] = {
     {"job", WEB_TEXT, NULL, "Only the tasks of this array, or the replicas of this service"},
     {"group", WEB_FLAG, NULL, group_help},
     {"sort", WEB_TEXT, NULL,
-     "state, id, priority, submit, cpus, gpus or idle; with a leading - for descending order"},
+     "state, id, priority, submit, cpus, gpus, idle (GPUs) or idle_time (GPU-seconds); with a leading - for "
+     "descending order"},
     {"offset", WEB_TEXT, NULL, "How many jobs to skip"},
     {"limit", WEB_TEXT, NULL, "How many jobs to list: 100 by default, 1000 at most"},
     {"without_borrowing", WEB_FLAG, NULL, "Leave borrowing out, which saves working out the quotas"},

@@ -1,8 +1,9 @@
 // What needs attention, worst first, and below it the evidence: the controllers and the faults of a period.
 // The period selects only that last report, and no concern.
 
+import { linkTo } from "../address.js";
 import { SLOW_REFRESH_MSEC, cached, get, getIfAllowed } from "../api.js";
-import { count, dateTime } from "../format.js";
+import { count, dateTime, plural } from "../format.js";
 import { loadSuspects } from "../suspect_list.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters, periodField, selectedPeriod } from "../ui/filters.js";
@@ -29,6 +30,11 @@ function concernList(concerns, asked) {
     ], concerns.slice(offset, offset + PAGE_SIZE)),
     pager({ offset, total: concerns.length }, PAGE_SIZE),
   ];
+}
+
+/** @param {QueueReply} queue @returns {number} how many jobs with idle GPUs the list leaves out */
+function unlistedJobs({ idle_jobs: all = 0, jobs }) {
+  return Math.max(all - jobs.filter(({ gpu_use: use }) => use && use.idle).length, 0);
 }
 
 /** @returns {View} */
@@ -59,14 +65,17 @@ export function attentionView() {
           ...(at ? [] : controllerConcerns(reply)), ...nodeConcerns(nodes ? nodes.nodes : [], slow ? slow.suspects : []),
           ...(slow ? jobConcerns(slow.queue) : []),
         ];
+        const unlisted = slow ? unlistedJobs(slow.queue) : 0;
         update(title, heading("Needs attention",
-          slow && concerns.length > 0 && `${count(concerns.length)} in all${at ? ` at ${dateTime(moment.usec)}` : ""}, the worst first`));
+          slow && concerns.length > 0 && `${count(concerns.length + unlisted)} in all${at ? ` at ${dateTime(moment.usec)}` : ""}, the worst first`));
         update(list, (slow || concerns.length > 0) && concernList(concerns, Number(params.get("offset"))),
+          unlisted > 0 && h("p", { class: "muted" }, "Not listed: ",
+            h("a", { href: linkTo("/queue", { sort: "-idle" }) }, `${plural(unlisted, "more job")} with idle GPUs`), "."),
           !slow && h("p", { class: "muted" }, "Checking the jobs…"));
       };
       draw();
       update(controllers, controllerCard(reply));
-      const [queue, found] = await Promise.all([get("queue", { at, sort: "-idle", limit: IDLE_JOBS_MAX, without_borrowing: "true" }),
+      const [queue, found] = await Promise.all([get("queue", { at, sort: "-idle_time", limit: IDLE_JOBS_MAX, without_borrowing: "true" }),
         loadSuspects(moment, SLOW_REFRESH_MSEC),
         loadInterruptions(moment).then((interruptions) => update(faults, faultCards(interruptions)))]);
       slow = { queue, suspects: found.suspects };

@@ -104,7 +104,7 @@ export function nodeConcerns(all, suspects) {
   ];
 }
 
-/** @param {QueueReply} queue sorted by idle GPUs @returns {Concern[]} */
+/** @param {QueueReply} queue sorted by the idle time of GPUs @returns {Concern[]} */
 export function jobConcerns({ reasons, jobs, troubled_services: troubled }) {
   /** @type {Concern[]} */
   const services = troubled.map(({ job_id: id, name, user, condition }) => ({
