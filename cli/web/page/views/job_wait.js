@@ -15,10 +15,10 @@ const blockerLinks = (ids, total, params = {}, labels = []) => h("span", { class
   ids.map((id, i) => [jobLink(id, labels[i] || String(id), params), " "]), total > ids.length && `and ${count(total - ids.length)} more`);
 
 /** @param {Obstacle} obstacle @param {number} nowUsec */
-function describeObstacle({ reason, never, text, remedy, remedy_is_certain: isCertain, jobs, job_count: total, depends_on: parent }, nowUsec) {
+function describeObstacle({ reason: code, never, text, remedy, remedy_is_certain: isCertain, jobs, job_count: total, depends_on: parent }, nowUsec) {
   const ids = jobs.length || !parent ? jobs.map((job) => job.job_id) : [parent];
   return h("li", {},
-    reason !== "None" && h("div", {}, h("strong", {}, reason), " ", never && badge("never")),
+    code !== "None" && h("div", {}, h("strong", {}, code), " ", never && badge("never")),
     h("div", {}, inBrowserZone(text, nowUsec)),
     ids.length > 0 && h("div", {}, h("span", { class: "muted" }, "Blocking jobs: "),
       blockerLinks(ids, total, {}, jobs.map((job) => job.id))),
