@@ -8,7 +8,7 @@ sched_src = files(
     'backfill/fold.c', 'backfill/gap_fill.c', 'backfill/het_schedule.c', 'backfill/leaving.c', 'backfill/limit_guard.c', 'backfill/limit_line.c',
     'backfill/journal.c', 'backfill/memo.c', 'backfill/placement.c', 'backfill/plan_bounds.c', 'backfill/planning.c', 'backfill/qos_move.c', 'backfill/request.c',
     'backfill/responsive_plans.c', 'backfill/resume.c', 'backfill/setup.c', 'backfill/victim_list.c',
-    'backfill/preemption.c', 'backfill/victims.c', 'backfill/visit.c', 'backfill/waiting.c', 'select/availability.c', 'select/gaps.c', 'select/cached_plans.c', 'backfill/lasting.c', 'select/view.c',
+    'backfill/preemption.c', 'backfill/victims.c', 'backfill/visit.c', 'backfill/waiting.c', 'select/availability.c', 'select/gaps.c', 'select/stored_plans.c', 'backfill/lasting.c', 'select/view.c',
     'state/resv_index.c', 'apply/resv_part.c', 'apply/resv_plans.c', 'apply/resv_rights.c', 'gres/gpu_index.c', 'select/reserved_use.c',
     'backfill/held_limits.c', 'backfill/kept_places.c', 'backfill/lower_jobs.c', 'backfill/upcoming.c', 'policy/released_uncounted.c',
     'backfill/quota_preview.c',

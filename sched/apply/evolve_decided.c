@@ -416,13 +416,13 @@ static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 		return false;
 	bool stood = j->plan_start_usec > 0;
 	if (j->plan_claim)
-		sch__note_job_change(ev->st, j);
+		sch__note_plan_change(ev->st, j);
 	sch__plan_set(ev->st, j, p->start_usec, p->nodes, p->tasks, p->n_tasks, p->gpus, p->n_gpus);
 	sch__plan_set_gpus(ev->st, j, p->gpu_set, p->n_gpu_set);
 	sch__plan_set_detail(ev->st, j, p->detail);
 	j->plan_claim = p->claim && p->start_usec;
 	if (j->plan_claim)
-		sch__note_job_change(ev->st, j);
+		sch__note_plan_change(ev->st, j);
 	sch__touch(ev->st, &j->rec);
 	const struct sch_part *part = p->start_usec ? sch__plan_part(ev->st, j) : NULL;
 	if (part && sch__plan_lends(ev->st, j, part, p->start_usec) && sch__plan_binds(ev->st, j, p->start_usec))

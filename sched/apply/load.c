@@ -37,6 +37,7 @@
 #include "sched/state/tally.h"
 #include "sched/state/user_load.h"
 #include "sched/state/work.h"
+#include "sched/state/recent_changes.h"
 
 static int bad_row(struct mu_err *err, uint8_t kind)
 {
@@ -60,6 +61,8 @@ static int load_cluster(struct sch_state *st, const uint8_t *row, size_t len, st
 		return bad_row(err, SCH_ROW_CLUSTER);
 	mu__cluster_row__free_unpacked(st->cluster, NULL);
 	st->cluster = c;
+	if (!sch__changes_are_valid(c))
+		return bad_row(err, SCH_ROW_CLUSTER);
 	return mu_refuse_unreleased_level(c->level, err);
 }
 

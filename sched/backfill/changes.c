@@ -1,9 +1,7 @@
 /* sched/backfill/changes.c: see changes.h. */
 #include "sched/backfill/changes.h"
 
-#include <stdlib.h>
-
-#include "proto/base/compare.h"
+#include "sched/backfill/charges.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/policy/homes.h"
 #include "sched/state/recent_changes.h"
@@ -63,12 +61,7 @@ static bool can_rest(const struct sch_job *job)
 
 static bool was_resting(const struct sch_cycle *c, const struct sch_job *job)
 {
-	const Mu__ClusterRow *cluster = c->st->cluster;
-	uint64_t change = sch__change(SCH_RESTLESS_JOB, job->id);
-
-	return c->changes.are_known &&
-	       !(cluster->n_change &&
-		 bsearch(&change, cluster->change, cluster->n_change, sizeof change, mu_compare_i64));
+	return c->changes.are_known && !sch__change_is_listed(c->st, sch__change(SCH_RESTLESS_JOB, job->id));
 }
 
 bool sch__rests(const struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request)
@@ -189,6 +182,13 @@ bool sch__find_changed_leaves(struct sch_cycle *c, struct mu_bits *ret)
 
 		if (cluster->change[i] % SCH_CHANGE_KINDS == SCH_CHANGED_ACCOUNT)
 			mu_bits_set(ret, sch__assoc_leaf(c->ledger, id)->index);
+	}
+	/* A job with a claim may find idle nodes in its place, and those need not be homes yet. */
+	for (size_t i = 0; i < c->charges.count; i++) {
+		const struct sch_charge *charge = c->charges.v[i];
+
+		if (charge->claim)
+			mu_bits_set(ret, sch__ledger_leaf(c->ledger, charge->job)->index);
 	}
 	/* Any account may use a node without a quota, and one that has left service may stop any request. */
 	for (uint32_t r = 0; (r = mu_bits_next(&nodes, r)) != UINT32_MAX; r++)

@@ -5,6 +5,7 @@
 
 #include "sched/backfill/responsive_plans.h"
 #include "sched/policy/limit.h"
+#include "sched/select/stored_plans.h"
 #include "sched/state/access.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
@@ -329,6 +330,7 @@ struct sch_line *sch__cycle_line(struct sch_cycle *c)
 
 	c->line = mu_arena_reserve(c->arena, sizeof(*c->line));
 	sch__line_init(c->line, &c->overlay, c->arena, &c->steps);
+	sch__line_load_plans(c->line);
 	sch__mark_firm_plans(c->line);
 	c->setup += c->steps - steps_before;
 	c->line->setup_steps = &c->setup;

@@ -398,17 +398,45 @@ static bool has_nodes_beside_plans(const struct search *s, const struct mu_bits 
 	return found == least->nodes;
 }
 
-/* Narrows NODES. */
-static uint32_t select_on_homes(struct search *s, struct mu_bits *nodes)
+/* Stores those of NODES that may have enough free. A search that fails among them fails among all. One that succeeds has to be
+ * repeated, because the other nodes count when it packs the job. */
+static void keep_free_nodes(const struct search *s, const struct mu_bits *nodes, struct mu_bits *ret)
 {
 	const struct sch_request *request = s->p->request;
-	struct sch_home_search search = {&s->scope->rights, s->p->job,	  request, s->end_usec,
-					 &s->view,	    select_among, s};
 
+	mu_bits_copy(ret, nodes);
+	if (has_plain_scope(s->c, s->scope, s->p->job)) /* It has passed the quick test. */
+		mu_bits_and(ret,
+			    sch__free_nodes(s->c, sch__queue_of(s->c, request->need.part), &request->least));
+}
+
+static uint32_t select_on_homes(struct search *s, const struct mu_bits *nodes)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits free_nodes = {0};
+	struct sch_home_search search = {&s->scope->rights, s->p->job, s->p->request, s->end_usec, &s->view,
+					 select_among,	    s};
+
+	keep_free_nodes(s, nodes, &free_nodes);
 	/* The free nodes are mostly claimed, and it costs far more to find those that could be homes. */
-	if (sch__takes_shortcuts(s->c->st) && needs_timeline(s) && !has_nodes_beside_plans(s, nodes))
+	if (sch__takes_shortcuts(s->c->st) && needs_timeline(s) && !has_nodes_beside_plans(s, &free_nodes))
 		return 0;
 	return sch__choose_on_homes(s->c, &search, nodes);
+}
+
+static uint32_t select_on_timeline(struct search *s, const struct mu_bits *nodes, struct known_room *known)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits free_nodes = {0};
+	struct search trial = *s;
+
+	keep_free_nodes(s, nodes, &free_nodes);
+	bool is_narrower = mu_bits_count(&free_nodes) < mu_bits_count(nodes);
+	uint32_t count =
+	    !is_narrower || select_beside_plans(&trial, &free_nodes) ? select_beside_plans(s, nodes) : 0;
+
+	/* If running jobs alone are in the way, further jobs with this request need no search. */
+	if (!count && known && ++known->misses == MISSES_BEFORE_CHECK)
+		(void)select_beside_running(s, &free_nodes, known);
+	return count;
 }
 
 static uint32_t select_nodes(struct search *s)
@@ -419,9 +447,6 @@ static uint32_t select_nodes(struct search *s)
 
 	mu_bits_copy(&nodes, &request->nodes);
 	mu_bits_and(&nodes, s->scope->nodes);
-	if (has_plain_scope(c, s->scope, s->p->job)) /* It has passed the quick test. */
-		mu_bits_and(&nodes,
-			    sch__free_nodes(c, sch__queue_of(c, request->need.part), &request->least));
 	c->steps += c->st->node_count / 1024;
 	bool masked = sch__mask_reserved(c, s->p->resv, s->end_usec, &nodes) || s->view.cores_masked;
 	bool is_shared = has_plain_scope(c, s->scope, s->p->job) && !masked &&
@@ -430,14 +455,8 @@ static uint32_t select_nodes(struct search *s)
 
 	if (s->scope->rights.homes && !s->p->resv)
 		return select_on_homes(s, &nodes);
-	if (!needs_timeline(s))
-		return select_beside_running(s, &nodes, known);
-	uint32_t count = select_beside_plans(s, &nodes);
-
-	/* If running jobs alone are in the way, further jobs with this request need no search. */
-	if (!count && known && ++known->misses == MISSES_BEFORE_CHECK)
-		(void)select_beside_running(s, &nodes, known);
-	return count;
+	return needs_timeline(s) ? select_on_timeline(s, &nodes, known)
+				 : select_beside_running(s, &nodes, known);
 }
 
 int64_t sch__plan_horizon(const struct sch_cycle *c, const struct sch_job *job, int64_t length_usec)

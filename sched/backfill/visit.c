@@ -43,6 +43,7 @@ struct visit {
 	bool is_at_turn;   /* in the queue */
 	bool rests;	   /* see changes.h */
 	bool lacks_room;   /* it rests, and no changed node has room now, even without its victims */
+	bool has_searched; /* for victims, because the quick test has found room */
 	bool is_shortened; /* it looks for victims with its --time-min */
 };
 
@@ -269,8 +270,7 @@ static bool is_over_limit(void *arg, int64_t wait_usec)
 }
 
 /* Most searches in a long queue fail for the plans, and the quick test spares those their lists and trials. */
-static bool search_victims(const struct visit *v, const struct sch_victim_search *search,
-			   struct sch_victims *ret)
+static bool search_victims(struct visit *v, const struct sch_victim_search *search, struct sch_victims *ret)
 {
 	if (search->with_room && sch__takes_shortcuts(v->c->st)) {
 		struct sch_view view;
@@ -279,12 +279,13 @@ static bool search_victims(const struct visit *v, const struct sch_victim_search
 		if (!sch__has_room_beside_plans(v->c, search, &view, until_usec))
 			return false;
 	}
+	v->has_searched = true;
 	return sch__victims_find(v->c, search, ret);
 }
 
 /* A job that may also end safe jobs of its own account can have other nodes in place of the homes that those give up. POSSIBLE are
  * the nodes of ROOM that could be its homes as things are. */
-static bool find_victims_beyond_homes(const struct visit *v, struct sch_victim_search search,
+static bool find_victims_beyond_homes(struct visit *v, struct sch_victim_search search,
 				      const struct mu_bits *room, const struct mu_bits *possible,
 				      struct sch_victims *ret)
 {
@@ -311,7 +312,7 @@ static bool find_victims_beyond_homes(const struct visit *v, struct sch_victim_s
 }
 
 /* Searches on the nodes of ROOM that could be the job's homes. */
-static bool find_victims_on_homes(const struct visit *v, struct sch_victim_search search,
+static bool find_victims_on_homes(struct visit *v, struct sch_victim_search search,
 				  const struct mu_bits *room, struct sch_victims *ret)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
@@ -642,11 +643,13 @@ static void plan(struct visit *v, int64_t from_usec, enum sch_occasion occasion)
 	sch__plan_job(v->c, v->q, v->p.job, v->p.request, v->p.resv, from_usec, occasion);
 }
 
-/* For a job that has no room now. */
+/* For a job that has no room now. Whether a search for victims succeeds also depends on the jobs of other nodes. */
 static void plan_for_room(struct visit *v)
 {
-	v->c->head_rests = sch__plan_job(v->c, v->q, v->p.job, v->p.request, v->p.resv, 0,
+	bool is_earliest = sch__plan_job(v->c, v->q, v->p.job, v->p.request, v->p.resv, 0,
 					 v->rests ? SCH_HAS_RESTED : SCH_WAITS_FOR_NODES);
+
+	v->c->head_rests = is_earliest && !v->has_searched;
 }
 
 /* For a job that has nodes, but has to leave a limit or quota to a job ahead. */

@@ -7,7 +7,6 @@
 #include "sched/gres/gpu_index.h"
 #include "sched/gres/gpu_shares.h"
 #include "proto/base/map_walk.h"
-#include "sched/select/cached_plans.h"
 #include "sched/select/gpu_select.h"
 #include "sched/select/gpu_types.h"
 #include "sched/select/license_line.h"
@@ -446,52 +445,6 @@ void sch__line_unplan_job(struct sch_line *line, const struct sch_job *job)
 		sch__line_unplan(line, plan);
 }
 
-/* NEED has the shape and partition of J. The rest is worked out only for a plan that has to choose its devices. */
-static void load_plans_of(struct sch_line *line, const struct sch_job *j, struct sch_need *need)
-{
-	const struct sch_cached_plan *cached = sch__cached_plans(line->st, j, need->part, line->arena);
-	struct sch_plan_draft draft = {.job = j, .need = need};
-
-	for (; cached; cached = cached->next) {
-		if (!cached->use && !need->topology)
-			sch__need(line->st, j->shape, need->part, j->who->uid, need);
-		draft.length_usec = cached->claim ? sch__claim_length(line->st, j, need->part)
-						  : sch__length(sch__job_limit_in(j, need->part));
-		draft.use = cached->use;
-		draft.start_usec = cached->start_usec;
-		draft.claim = cached->claim;
-		draft.pick = cached->pick;
-		draft.count = cached->count;
-		sch__line_plan(line, &draft)->is_new = false;
-	}
-}
-
-/* In the order of the queue, in which the plans chose their devices. */
-static void load_plans(struct sch_line *line)
-{
-	const struct sch_state *st = line->st;
-	struct sch_ranked_job *v = mu_arena_reserve(line->arena, st->plans.count * sizeof(*v));
-	struct sch_need need = {0};
-	struct mu_map_walk walk;
-	uint32_t count = 0;
-	uint64_t id = 0;
-
-	make_room_for_jobs(line, st->plans.count);
-	mu_map_walk_from_u64(&walk, &st->plans, 0);
-	for (const struct sch_job *j; (j = mu_map_walk_next_u64(&walk, &id));) {
-		const struct sch_part *part = sch__plan_part(st, j);
-
-		if (part && sch__waits(st, j))
-			v[count++] = (struct sch_ranked_job){sch__rank(st, j, part), j, part};
-	}
-	qsort(v, count, sizeof(*v), sch__by_queue_order);
-	for (uint32_t i = 0; i < count; i++) {
-		if (need.shape != v[i].job->shape || need.part != v[i].part)
-			need = (struct sch_need){.shape = v[i].job->shape, .part = v[i].part};
-		load_plans_of(line, v[i].job, &need);
-	}
-}
-
 /* ---- reservations ---- */
 
 /* A node has so many spans for whole-node reservations. One more covers all the later ones and their gaps. */
@@ -623,8 +576,7 @@ void sch__line_init(struct sch_line *line, const struct sch_overlay *rooms, stru
 	line->changed.word = mu_arena_alloc(arena, line->changed.words * sizeof(uint64_t));
 	add_time(line, line->now_usec + 1);
 	sch__line_load_licenses(line);
-	load_plans(line);
-	mu_bits_andnot(&line->changed, &line->changed);
+	make_room_for_jobs(line, st->plans.count);
 }
 
 /* ---- one node ---- */

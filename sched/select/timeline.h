@@ -93,7 +93,7 @@ struct sch_line {
 	struct sch_gpu_load *load; /* SCH_SHARED_GPUS_MAX of them, once a node with sharing was looked at */
 };
 
-/* Builds the timeline over ROOMS from the running jobs and the plans in State. It is valid until State changes or
+/* Builds the timeline over ROOMS from the running jobs; stored_plans.h adds the plans. It is valid until State changes or
  * ARENA is reset. */
 void sch__line_init(struct sch_line *line, const struct sch_overlay *rooms, struct mu_arena *arena,
 		    uint64_t *steps);

@@ -148,10 +148,24 @@ void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, 
 	mu_map_put_u64(&st->plans, j->id, j);
 }
 
+void sch__note_plan_change(struct sch_state *st, const struct sch_job *j)
+{
+	if (!j->plan_start_usec || !sch__rows_list_changes(st))
+		return;
+	sch__note_job_change(st, j);
+	for (uint32_t i = 0; i < sch__plan_count(j); i++) {
+		Mu__TaskPlan plan = sch__task_plan(j, i);
+		struct sch_pick *pick = NULL;
+		uint32_t count = sch__task_plan_picks(st, &plan, &st->scratch->event, &pick);
+
+		for (uint32_t k = 0; k < count; k++)
+			sch__note_node_change(st, plan.claim ? SCH_CHANGED_RUNS : SCH_CHANGED_PLANS, pick[k].node);
+	}
+}
+
 void sch__plan_clear(struct sch_state *st, struct sch_job *j)
 {
-	if (j->plan_start_usec)
-		sch__note_job_change(st, j);
+	sch__note_plan_change(st, j);
 	if (j->plan_start_usec || sch__rare(j)->plan_nodes || sch__rare(j)->plan_task_count)
 		sch__plan_set(st, j, 0, NULL, NULL, 0, NULL, 0);
 }

@@ -26,6 +26,8 @@ void sch__plan_set_gpus(struct sch_state *st, struct sch_job *j, const uint32_t 
 /* Likewise its partition and the plans of further tasks. DETAIL is copied, and may be NULL. */
 void sch__plan_set_detail(struct sch_state *st, struct sch_job *j, const Mu__PlanDetail *detail);
 void sch__plan_clear(struct sch_state *st, struct sch_job *j);
+/* Notes the nodes of the plans of J, if it has any, in sched/state/recent_changes.h. */
+void sch__note_plan_change(struct sch_state *st, const struct sch_job *j);
 /* A task of the array J starts: the next plan, if there is one, becomes its first. */
 void sch__plan_advance(struct sch_state *st, struct sch_job *j);
 /* Only an array has more than one plan. */

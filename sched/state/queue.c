@@ -144,6 +144,7 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 		j->array->retries--;
 	j->is_array_retry = false;
 	j->queued = false;
+	sch__note_plan_change(st, j);
 	sch__wake_for_job(st, j); /* Others may stand first now. */
 }
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/min_max.h"
-#include "sched/state/plan.h"
+#include "sched/record/job_rare.h"
 
 static uint64_t this_entry(const struct sch_state *st)
 {
@@ -34,6 +34,21 @@ static size_t place_of(const Mu__ClusterRow *cluster, uint64_t change)
 			high = middle;
 	}
 	return low;
+}
+
+bool sch__changes_are_valid(const Mu__ClusterRow *cluster)
+{
+	for (size_t i = 1; i < cluster->n_change; i++)
+		if (cluster->change[i - 1] >= cluster->change[i])
+			return false;
+	return cluster->n_change == cluster->n_change_entry && cluster->n_change <= SCH_RECENT_CHANGES_MAX;
+}
+
+bool sch__change_is_listed(const struct sch_state *st, uint64_t change)
+{
+	size_t at = place_of(st->cluster, change);
+
+	return at < st->cluster->n_change && st->cluster->change[at] == change;
 }
 
 static void insert(uint64_t **list, size_t *count, size_t at, uint64_t value)
@@ -66,6 +81,11 @@ static void note(struct sch_state *st, uint64_t change)
 	}
 }
 
+void sch__note_node_change(struct sch_state *st, enum sch_change_kind kind, const struct sch_node *n)
+{
+	note(st, sch__change(kind, n->rank));
+}
+
 /* ---- jobs ---- */
 
 /* False if the change has become a wide one. Licenses, reservations and components tie a job to more than its nodes. Without plans
@@ -81,27 +101,13 @@ static bool note_account(struct sch_state *st, const struct sch_job *job)
 	return lists_changes(st);
 }
 
-static void note_planned_nodes(struct sch_state *st, const struct sch_job *job)
-{
-	for (uint32_t i = 0; job->plan_start_usec && i < sch__plan_count(job); i++) {
-		Mu__TaskPlan plan = sch__task_plan(job, i);
-		struct sch_pick *pick = NULL;
-		uint32_t count = sch__task_plan_picks(st, &plan, &st->scratch->event, &pick);
-
-		for (uint32_t k = 0; k < count; k++)
-			note(st, sch__change(plan.claim ? SCH_CHANGED_RUNS : SCH_CHANGED_PLANS,
-					     pick[k].node->rank));
-	}
-}
-
 void sch__note_job_change(struct sch_state *st, const struct sch_job *job)
 {
 	if (!note_account(st, job))
 		return;
 	for (uint32_t i = 0; job->run && i < job->run->alloc_count && lists_changes(st); i++)
 		if (job->run->alloc[i].node)
-			note(st, sch__change(SCH_CHANGED_RUNS, job->run->alloc[i].node->rank));
-	note_planned_nodes(st, job);
+			sch__note_node_change(st, SCH_CHANGED_RUNS, job->run->alloc[i].node);
 }
 
 void sch__wake_for_job(struct sch_state *st, const struct sch_job *job)
@@ -113,13 +119,13 @@ void sch__wake_for_job(struct sch_state *st, const struct sch_job *job)
 void sch__wake_for_release(struct sch_state *st, const struct sch_job *job, const struct sch_node *n)
 {
 	if (note_account(st, job))
-		note(st, sch__change(SCH_CHANGED_RUNS, n->rank));
+		sch__note_node_change(st, SCH_CHANGED_RUNS, n);
 	sch__wake_for_changes(st);
 }
 
 void sch__wake_for_node(struct sch_state *st, const struct sch_node *n)
 {
-	note(st, sch__change(SCH_CHANGED_RUNS, n->rank));
+	sch__note_node_change(st, SCH_CHANGED_RUNS, n);
 	sch__wake_for_changes(st);
 }
 

@@ -26,8 +26,12 @@ static inline uint64_t sch__change(enum sch_change_kind kind, uint32_t id)
 }
 
 bool sch__rows_list_changes(const struct sch_state *st);
+/* For a row that is being loaded. */
+bool sch__changes_are_valid(const Mu__ClusterRow *cluster);
+bool sch__change_is_listed(const struct sch_state *st, uint64_t change);
 
-/* Notes that the run, the plans or the place in the queue of JOB are about to change, or have. */
+void sch__note_node_change(struct sch_state *st, enum sch_change_kind kind, const struct sch_node *n);
+/* Notes that the run of JOB, or its place in the queue, is about to change or has. For its plans, see sch__note_plan_change. */
 void sch__note_job_change(struct sch_state *st, const struct sch_job *job);
 /* The same, and asks for a cycle. */
 void sch__wake_for_job(struct sch_state *st, const struct sch_job *job);

@@ -93,6 +93,14 @@ static void before(struct story *s, void *self, const struct check_entry *entry)
 	check_count(s, "victims-compared", plain.n_preempt);
 }
 
+static bool has_new_claim(const struct story *s, const Mu__Decided *d)
+{
+	for (size_t i = 0; i < d->n_plan; i++)
+		if (d->plan[i]->claim && !sch__job(s->h.st, d->plan[i]->job)->plan_claim)
+			return true;
+	return false;
+}
+
 /* No cycle is due, or the last one has decided nothing. Plans move with the clock, which alone is no cause for a cycle. */
 static void at_rest(struct story *s, void *compared_pos)
 {
@@ -104,7 +112,7 @@ static void at_rest(struct story *s, void *compared_pos)
 	*pos = sch_pos(s->h.st);
 	Mu__Decided plain = effects_of(s, true, &arena);
 
-	if (plain.n_start || plain.n_preempt || plain.n_resume || plain.n_stop)
+	if (plain.n_start || plain.n_preempt || plain.n_resume || plain.n_stop || has_new_claim(s, &plain))
 		check_fail(s, "the scheduler is at rest, but a cycle without shortcuts acts: %s",
 			   describe(&plain, &arena));
 }

@@ -1,10 +1,13 @@
-/* sched/select/cached_plans.c: see cached_plans.h. */
-#include "sched/select/cached_plans.h"
+/* sched/select/stored_plans.c: see stored_plans.h. */
+#include "sched/select/stored_plans.h"
 
 #include <stdlib.h>
 
+#include "proto/base/map_walk.h"
 #include "sched/select/place.h"
+#include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
+#include "sched/state/queue.h"
 
 static bool has_fixed_uses(const struct sch_need *need, const struct sch_pick *pick, uint32_t count)
 {
@@ -56,8 +59,8 @@ static bool is_current(const struct sch_state *st, const struct sch_job *j,
 	       memcmp(&plan->shape_key, &j->shape->key, sizeof plan->shape_key) == 0;
 }
 
-const struct sch_cached_plan *sch__cached_plans(const struct sch_state *st, const struct sch_job *j,
-						const struct sch_part *part, struct mu_arena *arena)
+static const struct sch_cached_plan *cached_plans_of(const struct sch_state *st, const struct sch_job *j,
+						     const struct sch_part *part, struct mu_arena *arena)
 {
 	struct sch_timeline_cache *cache = st->scratch->timeline;
 	struct sch_cached_plan *first = mu_map_get_u64(&cache->plans, j->id);
@@ -84,4 +87,50 @@ const struct sch_cached_plan *sch__cached_plans(const struct sch_state *st, cons
 	}
 	mu_map_put_u64(&cache->plans, j->id, first);
 	return first;
+}
+
+/* NEED has the shape and partition of J. The rest is worked out only for a plan that has to choose its devices. */
+static void load_plans_of(struct sch_line *line, const struct sch_job *j, struct sch_need *need)
+{
+	const struct sch_cached_plan *cached = cached_plans_of(line->st, j, need->part, line->arena);
+	struct sch_plan_draft draft = {.job = j, .need = need};
+
+	for (; cached; cached = cached->next) {
+		if (!cached->use && !need->topology)
+			sch__need(line->st, j->shape, need->part, j->who->uid, need);
+		draft.length_usec = cached->claim ? sch__claim_length(line->st, j, need->part)
+						  : sch__length(sch__job_limit_in(j, need->part));
+		draft.use = cached->use;
+		draft.start_usec = cached->start_usec;
+		draft.claim = cached->claim;
+		draft.pick = cached->pick;
+		draft.count = cached->count;
+		sch__line_plan(line, &draft)->is_new = false;
+	}
+}
+
+/* In the order of the queue, in which the plans chose their devices. */
+void sch__line_load_plans(struct sch_line *line)
+{
+	const struct sch_state *st = line->st;
+	struct sch_ranked_job *v = mu_arena_reserve(line->arena, st->plans.count * sizeof(*v));
+	struct sch_need need = {0};
+	struct mu_map_walk walk;
+	uint32_t count = 0;
+	uint64_t id = 0;
+
+	mu_map_walk_from_u64(&walk, &st->plans, 0);
+	for (const struct sch_job *j; (j = mu_map_walk_next_u64(&walk, &id));) {
+		const struct sch_part *part = sch__plan_part(st, j);
+
+		if (part && sch__waits(st, j))
+			v[count++] = (struct sch_ranked_job){sch__rank(st, j, part), j, part};
+	}
+	qsort(v, count, sizeof(*v), sch__by_queue_order);
+	for (uint32_t i = 0; i < count; i++) {
+		if (need.shape != v[i].job->shape || need.part != v[i].part)
+			need = (struct sch_need){.shape = v[i].job->shape, .part = v[i].part};
+		load_plans_of(line, v[i].job, &need);
+	}
+	mu_bits_andnot(&line->changed, &line->changed);
 }
