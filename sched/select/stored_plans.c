@@ -128,7 +128,7 @@ void sch__line_load_plans(struct sch_line *line)
 	}
 	qsort(v, count, sizeof(*v), sch__by_queue_order);
 	for (uint32_t i = 0; i < count; i++) {
-		if (need.shape != v[i].job->shape || need.part != v[i].part)
+		if (i == 0 || need.shape != v[i].job->shape || need.part != v[i].part)
 			need = (struct sch_need){.shape = v[i].job->shape, .part = v[i].part};
 		load_plans_of(line, v[i].job, &need);
 	}
