@@ -987,6 +987,17 @@ static void add_claimed_nodes(struct sch_cycle *c, const struct sch_job *job, ui
 	}
 }
 
+/* A new search could divide the job among the claimed nodes in another way, in which it would not fit on its homes. It would then
+ * borrow, and its victims would reclaim from it. */
+static bool starts_as_claimed(struct sch_cycle *c, struct sch_queue *q, struct sch_scope scope,
+			      const struct sch_job *job)
+{
+	if (!c->ledger || job->het_count || !sch__cycle_request(c, job, q->part)->least.flexible)
+		return false;
+	scope.planned_nodes = true;
+	return start_in_scope(c, q, &scope, job);
+}
+
 /* A claim was checked against the plans of other jobs on its own nodes only. Elsewhere the job has its place in the queue.
  * That also holds for each task of an array. */
 static void start_on_claims(struct sch_cycle *c, const struct sch_job *job)
@@ -997,10 +1008,13 @@ static void start_on_claims(struct sch_cycle *c, const struct sch_job *job)
 	for (uint32_t left = plans.claims; plans.part && left > 0 && !sch__cycle_is_full(c); left--) {
 		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 		struct sch_scope scope = {SCH_RIGHTS_OF_PROMISE, .nodes = &nodes};
+		struct sch_queue *q = sch__queue_of(c, plans.part);
 
 		add_claimed_nodes(c, job, waiting, &nodes);
 		mu_bits_and(&nodes, &c->available);
-		if (!start_in_scope(c, sch__queue_of(c, plans.part), &scope, job))
+		if (!waiting && starts_as_claimed(c, q, scope, job))
+			continue;
+		if (!start_in_scope(c, q, &scope, job))
 			waiting++;
 	}
 }
