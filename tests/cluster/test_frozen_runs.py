@@ -58,6 +58,14 @@ class Writer:
         text = pathlib.Path(self.c.home, self.name + ".data").read_text()
         return [(int(run), node) for run, node in map(str.split, text.split("\n")[:-1])]
 
+    def has_processes(self):
+        arguments = ("%s\0%s\0" % (self.c.writer, self.name)).encode()
+        for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+            with contextlib.suppress(OSError):  # The process has ended.
+                if path.read_bytes().endswith(arguments):
+                    return True
+        return False
+
     def wait_for_lines(self, run, count=10):
         def written():
             return sum(number == run for number, _ in self.lines())
@@ -93,6 +101,7 @@ def lose_nodes(t, without_cgroups):
     c = cluster(t, without_cgroups, netns=True, nodes=4)
     cut, orphan, wide, healthy = Writer(c, "n1"), Writer(c, "n2"), Writer(c, "n1", "n3"), Writer(c, "n4")
     final = Writer(c, "n1", "n2", options=["--no-requeue"])
+    check(final.has_processes(), "no process of the job that cannot be requeued is found")
     with inject.isolated(c, "n1"), killed(c, "n2"):
         for writer in (cut, orphan, wide):
             writer.wait_for_lines(run=1)
@@ -101,6 +110,7 @@ def lose_nodes(t, without_cgroups):
     wait_until("the old runs to be gone", 60, lambda: not is_frozen(c, "n1") and not is_frozen(c, "n2"))
     equal(c.read(cut.name + ".out"), "", "what the frozen run has added to its successor's output")
     check("CANCELLED" in c.read(final.name + ".out"), "the job that was not frozen is not told why it ended")
+    wait_until("the processes of that job to be gone", 60, lambda: not final.has_processes())
     finish(c, {cut: [0, 1], orphan: [0, 1], wide: [0, 1], healthy: [0]})
 
 
