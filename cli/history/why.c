@@ -30,6 +30,13 @@
 /* Of the default answer, and of the runs in it. */
 enum { BRIEF_LINES = 8, BRIEF_RUNS = 4, BRIEF_RUNS_OF_PENDING = 1 };
 
+static void print_reason(const struct cli *c, const char *reason, const char *detail)
+{
+	fputs(reason, c->out);
+	if (detail)
+		fprintf(c->out, " (%s)", detail);
+}
+
 static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
 {
 	struct mu_buf by MU_CLEANUP(mu_buf_free) = {0};
@@ -41,9 +48,9 @@ static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
 	mu_span_print((end - s->from_usec) / 1000000, 0, length);
 	if (s->by)
 		life_cause(s->by, &by);
-	fprintf(c->out, "  %s  %-19s  %11s  %s%s%s%s  %s\n", from, s->has_to_usec ? to : "now", length,
-		mu_job_reason_word(s->reason), s->detail ? " (" : "", s->detail ? s->detail : "",
-		s->detail ? ")" : "", by.data ? (char *)by.data : "");
+	fprintf(c->out, "  %s  %-19s  %11s  ", from, s->has_to_usec ? to : "now", length);
+	print_reason(c, mu_job_reason_word(s->reason), s->detail);
+	fprintf(c->out, "  %s\n", by.data ? (char *)by.data : "");
 }
 
 static void print_details(const struct cli *c, const Mu__WaitRow *wait, bool verbose)
@@ -119,15 +126,15 @@ static void print_head(struct cli *c, const Mu__WhyRow *why, bool verbose, bool 
 	MU_CLEANUP(mu_buf_free) struct mu_buf stop = {0};
 	struct mu_buf id MU_CLEANUP(mu_buf_free) = {0}, by MU_CLEANUP(mu_buf_free) = {0};
 	const Mu__JobRow *j = why->job;
-	const char *detail = j->reason_detail;
 	char when[32];
 
 	cli_job_name(j, &id);
 	mu_date_print(j->submit_usec, &cli_zone, when);
 	fprintf(c->out, "Job %s of %s, submitted %s, ", (char *)id.data, j->user ? j->user : "?", when);
 	if (j->state == JOB_PENDING) {
-		fprintf(c->out, "is pending: %s%s%s%s.\n", mu_job_reason_word(j->reason), detail ? " (" : "",
-			detail ? detail : "", detail ? ")" : "");
+		fputs("is pending: ", c->out);
+		print_reason(c, mu_job_reason_word(j->reason), j->reason_detail);
+		fputs(".\n", c->out);
 		return;
 	}
 	mu_date_print(j->start_usec, &cli_zone, when);
