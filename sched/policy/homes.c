@@ -515,6 +515,12 @@ bool sch__move_run(struct sch_homes *homes, const struct sch_job *job, uint32_t 
 	struct earlier_homes *earlier = NULL;
 	bool all_fit = true;
 
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		struct sch_tenant *tenant = component_of(homes, job, k);
+
+		if (tenant && tenant->holder)
+			earlier = remember(homes, tenant, earlier);
+	}
 	for (uint32_t k = 0; k < sch__het_size(job) && all_fit; k++) {
 		struct sch_tenant *tenant = component_of(homes, job, k);
 
@@ -523,8 +529,6 @@ bool sch__move_run(struct sch_homes *homes, const struct sch_job *job, uint32_t 
 		const struct sch_quota_holder *holder = sch__holder_at(tenant, level);
 
 		sch__homes_add(homes, tenant, false);
-		if (tenant->holder)
-			earlier = remember(homes, tenant, earlier);
 		tenant->holder = NULL;
 		all_fit = holder && fits(arg, tenant, holder);
 		sch__homes_add(homes, tenant, all_fit);
