@@ -429,6 +429,9 @@ static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 		return true;
 	if (may_change_refusals(ev->st, j))
 		return true;
+	/* The clock wakes the scheduler only for later plans. */
+	if (part && p->start_usec <= ev->now + 1 && sch__since(ev->st, SCH_LEVEL_BUILTIN_REVIEW))
+		return true;
 	return stood || (sch__since(ev->st, SCH_LEVEL_SHARED_GPU_PLANS) && sch__has_shared_gpus(ev->st));
 }
 

@@ -154,21 +154,25 @@ void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job)
 	}
 }
 
+void sch__charge_request(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
+{
+	struct sch_charge charge = {.kind = SCH_CHARGE_REQUEST, .job = job, .part = part};
+
+	if (!part || !c->st->accounts.policy.limits)
+		return;
+	sch__demand_waiting(c->st, job, part, &charge.demand);
+	add(c, &charge, false);
+}
+
 void sch__charge_resuming_jobs(struct sch_cycle *c)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
 
 	for (const struct sch_job *job = sch__keeper_next(c->st, NULL); job;
 	     job = sch__keeper_next(c->st, job)) {
-		struct sch_charge charge = {
-		    .kind = SCH_CHARGE_RESUME, .job = job, .part = sch__first_part(c->st, job)};
-
 		sch__kept_nodes(c->st, job, &kept);
 		c->steps += job->run->alloc_count;
-		if (!charge.part || !c->st->accounts.policy.limits)
-			continue;
-		sch__demand_waiting(c->st, job, charge.part, &charge.demand);
-		add(c, &charge, false);
+		sch__charge_request(c, job, sch__first_part(c->st, job));
 	}
 	mu_bits_andnot(&c->available, &kept);
 }
@@ -203,7 +207,7 @@ size_t sch__begin_trial_for(struct sch_cycle *c, const struct sch_job *job, bool
 {
 	size_t trial = sch__journal_begin(&c->journal);
 
-	sch__cancel_charge(c, job, SCH_CHARGE_RESUME);
+	sch__cancel_charge(c, job, SCH_CHARGE_REQUEST);
 	if (in_place_of_claim)
 		sch__cancel_charge(c, job, SCH_CHARGE_CLAIM);
 	return trial;

@@ -239,6 +239,12 @@ static inline int64_t sch__after_now(const struct sch_cycle *c, int64_t usec)
 	return usec > c->now_usec ? usec : c->now_usec + 1;
 }
 
+/* Whether a plan for START_USEC, or with 0 none, is due. The earliest plan that a cycle can make is. */
+static inline bool sch__is_due(const struct sch_cycle *c, int64_t start_usec)
+{
+	return start_usec && start_usec <= sch__after_now(c, 0);
+}
+
 /* The current plans of a job. They are all in one partition. */
 struct sch_plan_summary {
 	const struct sch_part *part;

@@ -118,14 +118,11 @@ static bool can_be_apart(struct het *h)
 	return true;
 }
 
-/* False if some component can run nowhere. */
-static bool open_components(struct het *h, struct obstacle *ret)
+/* The limits count each component beside those before it, so that the answer does not depend on which nodes are free. */
+static bool find_requests(struct het *h, struct obstacle *ret)
 {
 	struct sch_cycle *c = h->c;
 
-	h->count = sch__het_size(h->leader);
-	h->v = mu_arena_alloc(c->arena, h->count * sizeof(h->v[0]));
-	h->order = mu_arena_alloc(c->arena, h->count * sizeof(void *));
 	for (uint32_t k = 0; k < h->count; k++, c->steps++) {
 		struct component *m = &h->v[k];
 		uint32_t first_part = 0, at = k;
@@ -142,7 +139,25 @@ static bool open_components(struct het *h, struct obstacle *ret)
 		     at--)
 			h->order[at] = h->order[at - 1];
 		h->order[at] = m;
+		sch__charge_request(c, m->job, m->request->need.part);
 	}
+	return true;
+}
+
+/* False if some component can run nowhere. */
+static bool open_components(struct het *h, struct obstacle *ret)
+{
+	struct sch_cycle *c = h->c;
+	size_t trial = sch__journal_begin(&c->journal);
+
+	h->count = sch__het_size(h->leader);
+	h->v = mu_arena_alloc(c->arena, h->count * sizeof(h->v[0]));
+	h->order = mu_arena_alloc(c->arena, h->count * sizeof(void *));
+	bool has_requests = find_requests(h, ret);
+
+	sch__journal_rollback(&c->journal, trial);
+	if (!has_requests)
+		return false;
 	sch__cycle_line(c);
 	h->apart = can_be_apart(h);
 	return true;
@@ -373,7 +388,7 @@ static void plan(struct het *h)
 	take_off_plans(h);
 	bool stands = old.count && plan_all(h, 0), moved = false;
 
-	if (stands && !old.claims && old.start_usec > c->now_usec + 1) {
+	if (stands && !old.claims && !sch__is_due(c, old.start_usec)) {
 		undo_plans(h);
 		moved = plan_earliest(h, old.start_usec);
 		stands = !moved && plan_all(h, 0);

@@ -463,7 +463,7 @@ int64_t sch__plan_horizon(const struct sch_cycle *c, const struct sch_job *job, 
 {
 	int64_t now = c->now_usec, planned = planned_start(c, job);
 
-	if (!planned || planned > now)
+	if (!sch__is_due(c, planned))
 		return now + length_usec;
 	return sch__after_now(c, planned + length_usec);
 }
@@ -488,7 +488,7 @@ static struct search search_for(struct sch_cycle *c, const struct sch_scope *sco
 		s.view.plans = SCH_SEE_CLAIMS;
 	s.end_usec = now + length + scope->wait_usec;
 	s.until_usec = sch__plan_horizon(c, job, length) + scope->wait_usec;
-	s.is_due = planned && planned <= now;
+	s.is_due = sch__is_due(c, planned);
 	/* A job that has waited through the whole span of its plan respects only claims. */
 	if (s.is_due && planned + length <= now && !job->plan_claim) {
 		s.view.plans = SCH_SEE_CLAIMS;
@@ -506,8 +506,7 @@ static bool passes_quick_test(struct sch_cycle *c, const struct sch_scope *scope
 	if (!has_plain_scope(c, scope, p->job))
 		return true;
 	/* The totals count the plans ahead and all reservations against the job, for its whole length. */
-	bool totals_hold = c->st->config.backfill && !scope->rights.goes_first && !p->resv &&
-			   !(planned && planned <= c->now_usec);
+	bool totals_hold = c->st->config.backfill && !scope->rights.goes_first && !p->resv && !sch__is_due(c, planned);
 	struct sch_queue *q = sch__queue_of(c, request->need.part);
 
 	if (!sch__free_nodes(c, q, &request->least))
@@ -874,7 +873,7 @@ void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t co
 		sch__drop_borrowing_claims(c, p[k]);
 		sch__take(c, p[k]);
 	}
-	sch__cancel_charge(c, p[0]->job, SCH_CHARGE_RESUME);
+	sch__cancel_charge(c, p[0]->job, SCH_CHARGE_REQUEST);
 	if (count > 1)
 		first->with = mu_arena_reserve(c->arena, count * sizeof(void *));
 	for (uint32_t k = 0; k < count; k++) {

@@ -588,7 +588,7 @@ void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const stru
 	sch__count_plans(c, q, job, -(int)plans.count);
 	for (struct sch_plan **next = list_plans(c, job, plans.count); *next; next++) {
 		struct sch_plan *plan = *next;
-		bool is_future = plan->start_usec > c->now_usec + 1;
+		bool is_future = !sch__is_due(c, plan->start_usec);
 
 		if (is_future && p.kept < wanted && sch__may_keep_plan(c, q, job, plan->firm_key != 0) &&
 		    may_stay(&p, &p.view, plan))

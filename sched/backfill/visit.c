@@ -182,7 +182,7 @@ static bool is_due(const struct visit *v)
 {
 	const struct sch_job *job = v->p.job;
 
-	return job->plan_start_usec && job->plan_start_usec <= v->c->now_usec && !job->plan_claim;
+	return sch__is_due(v->c, job->plan_start_usec) && !job->plan_claim;
 }
 
 /* A search for nodes from now until some time. */
@@ -687,7 +687,7 @@ static bool keeps_plans_at_obstacle(const struct visit *v)
 	if (sch__awaits_reclaimed_limit(c, v->p.job))
 		return true;
 	/* A job whose QOS overrides the limit has taken it. The claim would keep its nodes idle. */
-	if (plans.claims && plans.start_usec <= sch__after_now(c, 0))
+	if (plans.claims && sch__is_due(c, plans.start_usec))
 		return false;
 	return !sch__rare(v->p.job)->resv_want && sch__is_planned_at_limit(c, v->q, v->p.job, v->obstacle);
 }
