@@ -246,3 +246,47 @@ def test_view_figures(t):
     views.check_interruptions(start, end)
     views.check_ended(period)
     views.check_node_history()
+
+
+COLUMNS = {"free": "free", "allocated": "used", "draining": "used", "allocated_down": "used", "reserved": "reserved",
+           "drained": "down", "down": "down", "fault": "down", "unavailable": "down"}
+
+
+def check_gpu_states(views, *expected):
+    """EXPECTED has the states of the GPUs of each node."""
+    def shown():
+        nodes = views.get("nodes", "all")["nodes"]
+        states = [" ".join(gpu["state"] for gpu in node["gpu_devices"]) for node in nodes]
+        if states != list(expected):
+            raise ValueError("the map has %r" % states)
+        return nodes
+    nodes = wait_until("the states of the GPUs", 60, shown)
+    counts = collections.Counter(COLUMNS[state] for state in " ".join(expected).split())
+    (census,) = json.loads(views.c.run("muster", "gpus", "--json").ok().out)["types"]
+    equal({column: census[column] for column in COLUMNS.values()}, {column: counts[column] for column in COLUMNS.values()}, "muster gpus")
+    equal(sum(node["gpus_free"] for node in nodes), census["free"], "the free GPUs")
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_map_counts_gpus_like_the_command(t):
+    c = cluster(t, nvml=GPUS, nodes=len(NODES), web=True, settings=dict(SETTINGS, SlurmdTimeout="24", MusterHeartbeat="1"))
+    views, sleep = Views(c), ("--mem=10", "--wrap", "sleep 600")
+    c.sbatch("-w", "n1", "--gpus=1", *sleep)
+    c.sbatch("-w", "n2", "--gpus=1", *sleep)
+    whole = c.sbatch("-w", "n3", "--exclusive", *sleep)
+    check_gpu_states(views, "allocated free", "allocated free", "allocated allocated")
+    c.run("scancel", whole).ok()
+    c.run("scontrol", "update", "nodename=n2", "state=drain", "reason=fan").ok()
+    c.run("scontrol", "create", "reservation", "start=now", "duration=60", "nodes=n3", "users=root", "flags=IGNORE_JOBS").ok()
+    check_gpu_states(views, "allocated free", "draining drained", "reserved reserved")
+    c.kill("n1")
+
+    def is_silent():
+        at = views.moment()
+        state, = views.rows("sinfo", "-hN", "-n", "n1", "-o", "%t", "--at", at)[0]
+        equal(views.get("nodes", "at=" + at)["nodes"][0]["outage"], "down" if "*" in state else "", "the outage beside " + state)
+        return "*" in state
+    wait_until("the silence of n1", 60, is_silent, 0.5)
+    check_gpu_states(views, "allocated_down down", "draining drained", "reserved reserved")
+    c.start("n1")
+    c.run("scancel", "-u", "root").ok()

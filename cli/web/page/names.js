@@ -22,7 +22,7 @@ export const isPlainWord = (text) => /^\w[\w.-]*$/.test(text);
  * The numbers of a list such as "0-3,7" or "01-12", with their leading zeros.
  * @param {string} list
  */
-export const expandRanges = (list) => list.split(",").filter(Boolean).flatMap((range) => {
+const expandRanges = (list) => list.split(",").filter(Boolean).flatMap((range) => {
   const [first, last = first] = range.split("-");
   return Array.from({ length: Number(last) - Number(first) + 1 }, (_, i) => String(Number(first) + i).padStart(first.length, "0"));
 });

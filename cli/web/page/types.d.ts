@@ -68,11 +68,11 @@ interface NodeReply extends Reply, Changes {
   node: {
     name: string; state: string; outage: Outage; reason: string; cpus: number; cpus_allocated: number; memory_mib: number;
     memory_allocated_mib: number; gres: string; gres_used: string; gpus: number; gpus_free: number; suspect: string;
-    gpu_use?: CurrentGpuUse; gpu_devices: { allocated: boolean; fault?: string }[]; gpus_reserved: string; gpu_drains: GpuDrain[]; topology: string;
+    gpu_use?: CurrentGpuUse; gpu_devices: { state: GpuState; fault?: string }[]; gpu_drains: GpuDrain[]; topology: string;
   };
 }
 interface GpuDrain { index: number; reason: string; user: string; usec: number }
-type GpuState = "free" | "allocated" | "reserved" | "unavailable" | "draining" | "drained" | "down" | "fault";
+type GpuState = "free" | "allocated" | "reserved" | "unavailable" | "draining" | "allocated_down" | "drained" | "down" | "fault";
 interface Gpu { index: number; state: GpuState; fault?: string; drain?: GpuDrain }
 
 interface PartitionGpus { name: string; gpus: number; gpus_free: number; most_gpus_free: number }

@@ -12,6 +12,7 @@
 #include "cli/web/views/common.h"
 #include "proto/base/bits.h"
 #include "proto/base/compare.h"
+#include "proto/value/gpu_drain.h"
 #include "proto/value/states.h"
 
 enum { PAGE_NODES = 100, STATE_BYTES = 128 };
@@ -21,7 +22,7 @@ static bool is_in_use(const Mu__GresHave *gres, size_t unit)
 	for (size_t i = 0; i < gres->n_used_index; i++)
 		if (gres->used_index[i] == unit)
 			return true;
-	return false;
+	return !gres->n_used_index && unit < gres->used;
 }
 
 struct mu_map view_reserved_gpus(struct web_request *r)
@@ -49,58 +50,137 @@ struct mu_map view_reserved_gpus(struct web_request *r)
 	return lists;
 }
 
-/* The GPUs that no job or reservation holds and that have no fault or drain, on a node that is in service. */
-static uint64_t free_gpus(const Mu__NodeRow *node, const struct mu_map *reserved)
+/* ---- the state of a GPU ---- */
+
+/* For muster gpus, the first is FREE, the next three are USED, and those after GPU_RESERVED are DOWN. */
+enum gpu_state {
+	GPU_FREE,
+	GPU_ALLOCATED,
+	GPU_DRAINING,
+	GPU_ALLOCATED_DOWN,
+	GPU_RESERVED,
+	GPU_DRAINED,
+	GPU_DOWN,
+	GPU_FAULT,
+	GPU_UNAVAILABLE
+};
+
+static const char *const gpu_state_names[] = {
+    [GPU_FREE] = "free",
+    [GPU_ALLOCATED] = "allocated",
+    [GPU_DRAINING] = "draining",
+    [GPU_ALLOCATED_DOWN] = "allocated_down",
+    [GPU_RESERVED] = "reserved",
+    [GPU_DRAINED] = "drained",
+    [GPU_DOWN] = "down",
+    [GPU_FAULT] = "fault",
+    [GPU_UNAVAILABLE] = "unavailable",
+};
+
+struct gpu {
+	uint32_t index;
+	bool is_allocated; /* as a whole */
+	const char *fault;
+	enum gpu_state state;
+};
+
+static bool is_shared(const Mu__NodeRow *node, uint32_t index)
+{
+	for (size_t i = 0; i < node->n_gres; i++)
+		for (size_t k = 0; k < node->gres[i]->n_share; k++)
+			if (node->gres[i]->share[k]->gpu == index)
+				return true;
+	return false;
+}
+
+/* Whether NODE takes no jobs, although it is neither down nor drained. */
+static bool is_in_transition(const Mu__NodeRow *node)
+{
+	uint32_t closed = NODE_FLAG_POWERING_DOWN;
+
+	if (!node->alloc_cpus)
+		closed |= NODE_FLAG_REBOOT | NODE_FLAG_POWER_DOWN;
+	return node->base_state == NODE_FUTURE || node->flags & closed || node->health_checking;
+}
+
+static enum gpu_state state_of(const Mu__NodeRow *node, const struct gpu *gpu, const struct mu_bits *reserved)
+{
+	enum chart_kind outage = chart_outage_kind(node);
+	bool is_drained = outage == CHART_DRAINED || mu_gpu_drain_of(node, gpu->index);
+	bool is_held = gpu->is_allocated || is_shared(node, gpu->index);
+
+	if (outage == CHART_DOWN || (is_drained && gpu->fault)) {
+		if (is_held)
+			return GPU_ALLOCATED_DOWN;
+		return gpu->fault ? GPU_FAULT : GPU_DOWN;
+	}
+	if (is_drained)
+		return is_held ? GPU_DRAINING : GPU_DRAINED;
+	if (is_held)
+		return GPU_ALLOCATED;
+	if (is_in_transition(node))
+		return GPU_UNAVAILABLE;
+	if (node->flags & (NODE_FLAG_MAINT | NODE_FLAG_RES) || mu_bits_test(reserved, gpu->index))
+		return GPU_RESERVED;
+	return GPU_FREE;
+}
+
+/* Appends a struct gpu for each GPU of NODE to RET. */
+static void list_gpus(const Mu__NodeRow *node, const struct mu_map *reserved, struct mu_buf *ret)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
 	const char *kept_list = mu_map_get_str(reserved, node->name);
-	const uint32_t unavailable =
-	    NODE_FLAG_NO_RESPOND | NODE_FLAG_INVALID_REG | NODE_FLAG_MAINT | NODE_FLAG_RES;
-	uint64_t count = 0;
-	uint64_t shared = 0; /* GPUs of which a job holds shards or a part by MPS */
 
-	if (chart_outage_kind(node) != CHART_KINDS || node->base_state == NODE_FUTURE ||
-	    node->flags & unavailable || node->exclusive)
-		return 0;
-	if (kept_list && mu_bits_parse(&kept, kept_list, UINT16_MAX))
-		return 0;
-	for (size_t i = 0; i < node->n_gpu_drain; i++)
-		mu_bits_set(&kept, node->gpu_drain[i]->index);
-	for (size_t i = 0; i < node->n_gres; i++) {
-		const Mu__GresHave *gres = node->gres[i];
-		uint64_t taken = gres->used;
-
-		shared += gres->n_share;
-		if (!gres->name || strcmp(gres->name, "gpu") != 0)
-			continue;
-		for (uint32_t k = 0; k < gres->count && k < UINT16_MAX; k++) {
-			bool has_fault = k < gres->n_unit && gres->unit[k]->fault;
-
-			if ((has_fault || mu_bits_test(&kept, gres->first_index + k)) && !is_in_use(gres, k))
-				taken++;
-		}
-		count += gres->count > taken ? gres->count - taken : 0;
-	}
-	return count > shared ? count - shared : 0;
-}
-
-static void write_gpus(struct mu_json *j, const Mu__NodeRow *node)
-{
-	json_array(j, "gpu_devices");
+	if (kept_list)
+		(void)mu_bits_parse(&kept, kept_list, UINT16_MAX);
 	for (size_t i = 0; i < node->n_gres; i++) {
 		const Mu__GresHave *gres = node->gres[i];
 		bool is_gpu = gres->name && strcmp(gres->name, "gpu") == 0;
 
 		for (uint32_t k = 0; is_gpu && k < gres->count && k < UINT16_MAX; k++) {
-			json_object(j, NULL);
-			json_bool(j, "allocated", is_in_use(gres, k));
-			if (k < gres->n_unit && gres->unit[k]->fault)
-				json_text(j, "fault", gres->unit[k]->fault);
-			json_object_end(j);
+			struct gpu gpu = {.index = gres->first_index + k,
+					  .is_allocated = is_in_use(gres, k),
+					  .fault = k < gres->n_unit ? gres->unit[k]->fault : NULL};
+
+			gpu.state = state_of(node, &gpu, &kept);
+			mu_buf_add(ret, &gpu, sizeof gpu);
 		}
+	}
+}
+
+static uint64_t free_gpus(const Mu__NodeRow *node, const struct mu_map *reserved)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	uint64_t count = 0;
+
+	list_gpus(node, reserved, &list);
+	const struct gpu *gpus = (const void *)list.data;
+
+	for (size_t i = 0; i < list.len / sizeof *gpus; i++)
+		count += gpus[i].state == GPU_FREE;
+	return count;
+}
+
+static void write_gpus(struct mu_json *j, const Mu__NodeRow *node, const struct mu_map *reserved)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+
+	list_gpus(node, reserved, &list);
+	const struct gpu *gpus = (const void *)list.data;
+
+	json_array(j, "gpu_devices");
+	for (size_t i = 0; i < list.len / sizeof *gpus; i++) {
+		json_object(j, NULL);
+		json_text(j, "state", gpu_state_names[gpus[i].state]);
+		json_bool(j, "allocated", gpus[i].is_allocated);
+		if (gpus[i].fault)
+			json_text(j, "fault", gpus[i].fault);
+		json_object_end(j);
 	}
 	json_array_end(j);
 }
+
+/* ---- nodes ---- */
 
 void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node,
 		    const struct view_gpu_use *use, const struct mu_map *reserved)
@@ -124,7 +204,7 @@ void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node
 	json_unsigned(j, "memory_allocated_mib", node->alloc_mem_mib);
 	json_text(j, "gres", (const char *)gres.data);
 	json_text(j, "gres_used", (const char *)gres_used.data);
-	write_gpus(j, node);
+	write_gpus(j, node, reserved);
 	json_text(j, "gpus_reserved", mu_map_get_str(reserved, node->name));
 	for (size_t i = 0; i < node->n_gpu_drain; i++)
 		node->gpu_drain[i]->has_index = true; /* Packed rows leave out 0. */
@@ -235,7 +315,7 @@ int view_nodes(struct web_request *r)
 	for (size_t i = 0; i < count; i++)
 		if ((!search || strcasestr(nodes[i]->name, search)) &&
 		    (!only_problems || needs_attention(nodes[i])) &&
-		    free_gpus(nodes[i], &reserved) >= (uint64_t)least_free &&
+		    (!least_free || free_gpus(nodes[i], &reserved) >= (uint64_t)least_free) &&
 		    (!state_count || has_any_state(nodes[i], states, state_count)))
 			nodes[total++] = nodes[i];
 	size_t first = (size_t)offset < total ? (size_t)offset : 0;

@@ -3,7 +3,7 @@
 import { linkTo, linkWith } from "../address.js";
 import { getIfAllowed } from "../api.js";
 import { count, plural } from "../format.js";
-import { gpuIndexes, gpusOf } from "../gpus.js";
+import { gpuIndexes, gpuStateText, gpusOf } from "../gpus.js";
 import { expandHosts } from "../names.js";
 import { h, styled } from "./dom.js";
 import { teamPalette } from "./palette.js";
@@ -22,13 +22,14 @@ const MODES = { state: "State", team: "Team", use: "Use", home: "Home" };
 /** @type {Record<GpuState, Look>} */
 const STATES = {
   allocated: { label: "Allocated", color: "busy" },
+  draining: { label: "Allocated, draining", color: "drained" },
+  allocated_down: { label: "Allocated, down", color: "down" },
   free: { label: "Free", color: "good", pattern: "hollow" },
   reserved: { label: "Reserved", color: "reserved", pattern: "hatched" },
   unavailable: { label: "Not available", color: "series-other", pattern: "hatched" },
-  draining: { label: "Draining", color: "drained" },
   drained: { label: "Drained", color: "drained", pattern: "hatched" },
   down: { label: "Down", color: "down", pattern: "hatched" },
-  fault: { label: "Fault", color: "down" },
+  fault: { label: "Fault", color: "down", pattern: "hollow" },
 };
 const PRIVATE = { label: "Not shown to you", color: "series-other" };
 const NOT_MEASURED = { label: "Not measured", color: "series-other" };
@@ -112,7 +113,7 @@ function createHomePainter(quotas, holdings) {
     for (const node of expandHosts(homes || "")) owners.set(node, [owner, ...(owners.get(node) || [])]);
   }
   return (node, gpu) => {
-    if (["drained", "down", "fault"].includes(gpu.state)) return STATES[gpu.state];
+    if (["drained", "down", "allocated_down", "fault"].includes(gpu.state)) return STATES[gpu.state];
     const here = owners.get(node);
     const holding = holdings.get(`${node}:${gpu.index}`);
     if (!here) return holding ? BORROWED : NO_HOME;
@@ -128,8 +129,7 @@ function createPainter(mode, holdings, quotas) {
   const teams = mode === "team" ? teamLooks(holdings) : new Map();
   return (node, gpu) => {
     const holding = holdings.get(`${node}:${gpu.index}`);
-    const state = holding && gpu.state === "free" ? "allocated" : gpu.state; // A job has a share of it.
-    if (mode === "state" || state !== "allocated") return STATES[state];
+    if (mode === "state" || gpu.state !== "allocated") return STATES[gpu.state];
     if (!holding) return PRIVATE;
     const { job, use } = holding;
     if (mode === "team") return teams.get(job.account || job.user);
@@ -148,8 +148,8 @@ function tally(looks) {
 }
 
 /** @param {Gpu} gpu @param {Holding | undefined} holding */
-const describeGpu = ({ index, state, fault, drain }, holding) => [
-  `GPU ${index}: ${holding && state === "free" ? "shared" : state}`, fault, drain && drain.reason,
+const describeGpu = (gpu, holding) => [
+  `GPU ${gpu.index}: ${gpuStateText(gpu)}`, gpu.fault, gpu.drain && gpu.drain.reason,
   holding && `job ${holding.job.id} (${holding.job.name}) of ${holding.job.user}`, holding && holding.use && `${holding.use.percent}% in use`,
 ].filter(Boolean).join(", ");
 

@@ -2,7 +2,7 @@
 
 import { get } from "../api.js";
 import { NONE, count, dateTime, memory } from "../format.js";
-import { gpusOf } from "../gpus.js";
+import { gpuStateText, gpusOf } from "../gpus.js";
 import { TimelineChart } from "../timeline/chart.js";
 import { gpuButton, nodeButtons } from "../ui/actions.js";
 import { stateChangesCard } from "../ui/changes.js";
@@ -41,7 +41,7 @@ const gpuRemarks = ({ fault, drain }) => [fault, drain && `${drain.reason} (${dr
 /** @param {NodeReply["node"]} node @param {Suspect[]} suspects those of this node */
 const gpusCard = (node, suspects) => node.gpus > 0 && h("div", { id: "node-gpus" }, card("GPUs", table([
   { label: "GPU", cell: (gpu) => String(gpu.index) },
-  { label: "State", cell: (gpu) => [badge(gpu.state), suspects.some(({ gpus }) => gpus.includes(gpu.index)) && [" ", badge("suspect")]] },
+  { label: "State", cell: (gpu) => [badge(gpuStateText(gpu)), suspects.some(({ gpus }) => gpus.includes(gpu.index)) && [" ", badge("suspect")]] },
   { label: "Reason", cell: gpuRemarks, kind: "wide" },
   { label: "", cell: (gpu) => gpuButton(node.name, [gpu.index], gpu.drain ? "Resume" : "Drain") },
 ], gpusOf(node))));
