@@ -752,37 +752,43 @@ static void put_change(struct mu_json *j, const struct event_change *c)
 	json_object_end(j);
 }
 
-void event_json_line(const Mu__EventRow *row, const struct event_changes *changes, struct mu_buf *out)
+void event_json(struct mu_json *j, const Mu__EventRow *row, const struct event_changes *changes)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	const Mu__Author *author = row->event->author;
-	struct mu_json j = json_line(out);
 
 	event_changes_print(changes, &text);
-	json_number(&j, "v", 2);
-	json_unsigned(&j, "pos", row->pos);
-	json_number(&j, "part", row->part);
-	json_number(&j, "time_usec", row->time_usec);
-	json_text(&j, "kind", event_kind_name(row->event));
-	json_text(&j, "user", author ? author->user : NULL);
-	json_text(&j, "host", author ? author->host : NULL);
-	json_text(&j, "by_node", author ? author->node : NULL);
+	json_number(j, "v", 2);
+	json_unsigned(j, "pos", row->pos);
+	json_number(j, "part", row->part);
+	json_number(j, "time_usec", row->time_usec);
+	json_text(j, "kind", event_kind_name(row->event));
+	json_text(j, "user", author ? author->user : NULL);
+	json_text(j, "host", author ? author->host : NULL);
+	json_text(j, "by_node", author ? author->node : NULL);
 	if (row->event->kind_case == MU__EVENT__KIND_DECIDED)
-		json_unsigned(&j, "cycle", row->event->decided->pass);
+		json_unsigned(j, "cycle", row->event->decided->pass);
 	if (row->event->undoes)
-		json_unsigned(&j, "undoes", row->event->undoes);
+		json_unsigned(j, "undoes", row->event->undoes);
 	if (row->code) {
-		json_object(&j, "refused");
-		json_number(&j, "code", row->code);
-		json_text(&j, "text", row->text && *row->text ? row->text : mu_strerror(row->code));
-		json_object_end(&j);
+		json_object(j, "refused");
+		json_number(j, "code", row->code);
+		json_text(j, "text", row->text && *row->text ? row->text : mu_strerror(row->code));
+		json_object_end(j);
 	}
-	json_text(&j, "text", (char *)text.data);
-	json_array(&j, "changes");
+	json_text(j, "text", (char *)text.data);
+	json_array(j, "changes");
 	for (size_t i = 0; i < changes->count; i++)
-		put_change(&j, &changes->item[i]);
-	json_array_end(&j);
+		put_change(j, &changes->item[i]);
+	json_array_end(j);
 	if (changes->states.item)
-		event_states_json(&changes->states, &j);
+		event_states_json(&changes->states, j);
+}
+
+void event_json_line(const Mu__EventRow *row, const struct event_changes *changes, struct mu_buf *out)
+{
+	struct mu_json j = json_line(out);
+
+	event_json(&j, row, changes);
 	json_line_end(&j);
 }

@@ -31,6 +31,8 @@ struct event_changes event_changes(struct cli *c, const Mu__EventRow *row);
 struct event_changes event_changes_with_states(struct cli *c, const Mu__EventRow *row);
 /* Appends them on one line, masked for a terminal. A long list ends with "and N more", but no state is left out. */
 void event_changes_print(const struct event_changes *changes, struct mu_buf *out);
+/* Writes ROW with CHANGES as members of an object that is open. */
+void event_json(struct mu_json *j, const Mu__EventRow *row, const struct event_changes *changes);
 /* Appends ROW with CHANGES as one line of JSON, with its line end. */
 void event_json_line(const Mu__EventRow *row, const struct event_changes *changes, struct mu_buf *out);
 const char *event_kind_name(const Mu__Event *event);

@@ -295,6 +295,14 @@ struct act {
 	struct mu_buf line;
 };
 
+/* Of an act that is no event of its own, only the request is recorded. */
+static const char *outcome_of(const Mu__Moment *m)
+{
+	if (m->code)
+		return "denied";
+	return m->event == MU__EVENT__KIND_ASKED ? "asked" : "done";
+}
+
 static void describe_act(struct act *a, const Mu__EventRow *row)
 {
 	const Mu__Moment *m = a->moment;
@@ -304,12 +312,16 @@ static void describe_act(struct act *a, const Mu__EventRow *row)
 	char when[32];
 
 	if (a->json) {
-		event_json_line(row, &changes, &a->line);
+		struct mu_json j = json_line(&a->line);
+
+		event_json(&j, row, &changes);
+		json_text(&j, "outcome", outcome_of(m));
+		json_line_end(&j);
 		return;
 	}
 	mu_date_print(m->time_usec, &cli_zone, when);
 	mu_buf_printf(&a->line, "@%" PRIu64 ".%u  %s  %-10s  %-9s  ", m->pos, m->part, when, m->user ? m->user : "?",
-		      m->code ? "denied" : m->event == MU__EVENT__KIND_ASKED ? "asked" : "done");
+		      outcome_of(m));
 	mu_buf_printf(&a->line, asked ? "%s" : "%s: ", asked ? changes.item[0].name : mu_event_type(m->event).name);
 	if (!asked)
 		event_changes_print(&changes, &a->line);

@@ -290,3 +290,18 @@ def test_map_counts_gpus_like_the_command(t):
     check_gpu_states(views, "allocated_down down", "draining drained", "reserved reserved")
     c.start("n1")
     c.run("scancel", "-u", "root").ok()
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_audit_view_has_the_outcomes_of_the_command(t):
+    c = t.cluster(controllers=1, nodes=1, web=True)
+    views = Views(c)
+    c.run("scontrol", "token", "username=" + USER).ok()
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=fan").ok()
+    c.run("scontrol", "update", "nodename=n1", "state=resume", user=USER).refused("Invalid user id")
+
+    def outcomes():
+        listed = [line.split()[3] for line in c.run("muster", "audit", "acts").ok().out.splitlines()]
+        return {"asked", "done", "denied"} <= set(listed) and listed
+    listed = wait_until("all three outcomes", 60, outcomes)
+    equal([act["outcome"] for act in views.get("audit", "from=now-1hours")["acts"]], listed[::-1], "the outcomes")

@@ -167,7 +167,7 @@ interface TraceFact { cause: string; text: string; nodes: string; node_count: nu
 interface TracedAction { job?: TraceJob; starts: boolean; nodes: string; order: TraceFact[]; placement: TraceFact[]; gpus: TraceFact[]; victims: TraceFact[] }
 interface DecisionTrace { position: number; time_usec: number; status: string; text: string; actions: TracedAction[]; omitted_actions: number }
 interface TraceReply extends Reply { decisions: DecisionTrace[] }
-interface AuditReply extends Reply { total: number; offset: number; acts: LogEvent[] }
+interface AuditReply extends Reply { total: number; offset: number; acts: (LogEvent & { outcome: "done" | "asked" | "denied" })[] }
 
 interface Usage { account: string; user: string; jobs: number; cpu_sec: number; gpu_sec: number; idle_gpu_sec: number; energy_joules: number | null }
 interface UsageBranch extends Usage { is_user: boolean; parent: string; depth: number }

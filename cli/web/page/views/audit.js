@@ -37,9 +37,10 @@ export function auditView() {
           { label: "Event", cell: (act) => entryLink(act.pos, act.time_usec) },
           { label: "User", cell: (act) => act.user || NONE },
           { label: "From", cell: (act) => act.host || NONE },
-          { label: "Outcome", cell: (act) => badge(act.refused ? "denied" : "done") },
+          { label: "Outcome", cell: (act) => badge(act.outcome) },
           { label: "Action", cell: describe, kind: "wide" },
         ], reply.acts),
+        reply.acts.some(({ outcome }) => outcome === "asked") && h("p", { class: "muted hint" }, "Asked: the request is recorded, but not its outcome."),
         pager(reply, PAGE_SIZE));
     },
   };
