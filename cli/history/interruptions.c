@@ -16,6 +16,7 @@
 #include "cli/history/period.h"
 #include "cli/history/runs.h"
 #include "proto/base/map.h"
+#include "proto/value/resume_times.h"
 #include "proto/value/run_xids.h"
 #include "proto/value/states.h"
 
@@ -25,9 +26,9 @@ enum { RUN_KEY_BYTES = 12 };
 struct sum {
 	const char *name;
 	enum mu_run_cause cause;
-	uint64_t runs, resumed;
+	uint64_t runs;
 	double gpu_hours, lost_gpu_hours, waiting_gpu_hours;
-	int64_t resume_usec, longest_resume_usec;
+	struct mu_resume_times resumed;
 };
 
 struct interruption {
@@ -135,32 +136,27 @@ static void add_record(void *arg, struct mu_view bytes)
 	}
 }
 
-/* -1 if the job has not started again. */
-static int64_t time_to_resume(const struct report *r, const struct interruption *x)
+/* Empty if the job has not started again. */
+static struct mu_resume_times time_to_resume(const struct report *r, const struct interruption *x)
 {
 	const uint8_t *key = NULL;
 	size_t len = 0;
 	const int64_t *start = mu_map_seek(&r->restarts, x->key, sizeof x->key, 1, &key, &len);
 
 	if (!start || memcmp(key, x->key, RUN_KEY_BYTES - sizeof(uint32_t)) != 0)
-		return -1;
-	return *start > x->end_usec ? *start - x->end_usec : 0;
+		return (struct mu_resume_times){0};
+	return mu_resume_time(x->end_usec, *start);
 }
 
-static void add_to(struct sum *sum, const struct interruption *x, int64_t resume_usec)
+static void add_to(struct sum *sum, const struct interruption *x, struct mu_resume_times resumed)
 {
 	sum->gpu_hours += x->gpu_sec / 3600;
 	sum->lost_gpu_hours += x->lost_gpu_sec / 3600;
-	sum->runs += !x->is_component;
-	if (resume_usec < 0)
-		return;
-	sum->waiting_gpu_hours += (double)x->gpus * (double)resume_usec / HOUR_USEC;
+	sum->waiting_gpu_hours += (double)x->gpus * (double)resumed.total_usec / HOUR_USEC;
 	if (x->is_component)
 		return;
-	sum->resumed++;
-	sum->resume_usec += resume_usec;
-	if (resume_usec > sum->longest_resume_usec)
-		sum->longest_resume_usec = resume_usec;
+	sum->runs++;
+	mu_resume_times_add(&sum->resumed, resumed);
 }
 
 static void add_running_job(void *arg, struct mu_view bytes)
@@ -204,11 +200,11 @@ static int collect(struct report *r, struct mu_err *err)
 	const struct interruption *found = (const void *)r->found.data;
 
 	for (size_t i = 0; i < r->found.len / sizeof *found; i++) {
-		int64_t resume_usec = time_to_resume(r, &found[i]);
+		struct mu_resume_times resumed = time_to_resume(r, &found[i]);
 
-		add_to(found[i].account, &found[i], resume_usec);
-		add_to(found[i].node, &found[i], resume_usec);
-		add_to(&r->total, &found[i], resume_usec);
+		add_to(found[i].account, &found[i], resumed);
+		add_to(found[i].node, &found[i], resumed);
+		add_to(&r->total, &found[i], resumed);
 	}
 	return 0;
 }
@@ -220,10 +216,10 @@ static void put_figures(struct mu_json *json, const struct sum *sum)
 	json_unsigned(json, "runs", sum->runs);
 	json_fixed(json, "gpu_hours", sum->gpu_hours, 6);
 	json_fixed(json, "lost_gpu_hours", sum->lost_gpu_hours, 6);
-	json_unsigned(json, "resumed", sum->resumed);
-	if (sum->resumed) {
-		json_number(json, "mean_resume_usec", sum->resume_usec / (int64_t)sum->resumed);
-		json_number(json, "max_resume_usec", sum->longest_resume_usec);
+	json_unsigned(json, "resumed", sum->resumed.count);
+	if (sum->resumed.count) {
+		json_number(json, "mean_resume_usec", mu_resume_times_mean_usec(sum->resumed));
+		json_number(json, "max_resume_usec", sum->resumed.longest_usec);
 	} else {
 		json_null(json, "mean_resume_usec");
 		json_null(json, "max_resume_usec");
@@ -277,14 +273,14 @@ static void print_table(FILE *out, const char *column, const struct mu_map *sums
 	     sum = mu_map_seek(sums, key, len, 1, &key, &len)) {
 		char mean[32] = "-", longest[32] = "-";
 
-		if (sum->resumed) {
-			mu_span_print(sum->resume_usec / (int64_t)sum->resumed / 1000000, 0, mean);
-			mu_span_print(sum->longest_resume_usec / 1000000, 0, longest);
+		if (sum->resumed.count) {
+			mu_span_print(mu_resume_times_mean_usec(sum->resumed) / 1000000, 0, mean);
+			mu_span_print(sum->resumed.longest_usec / 1000000, 0, longest);
 		}
 		fprintf(out, "%-16s %-12s %6llu %11.2f %7llu %11s %11s %14.2f %14.2f\n",
 			*sum->name ? sum->name : "-", mu_run_cause_name(sum->cause),
-			(unsigned long long)sum->runs, sum->gpu_hours, (unsigned long long)sum->resumed, mean,
-			longest, sum->waiting_gpu_hours, sum->lost_gpu_hours);
+			(unsigned long long)sum->runs, sum->gpu_hours, (unsigned long long)sum->resumed.count,
+			mean, longest, sum->waiting_gpu_hours, sum->lost_gpu_hours);
 	}
 }
 
@@ -296,7 +292,7 @@ static void print_text(const struct report *r)
 	mu_date_print(r->to_usec, &cli_zone, to);
 	fprintf(r->cli->out, "Runs interrupted from %s to %s: %llu, with %.2f GPU-hours. Resumed: %llu.\n",
 		from, to, (unsigned long long)r->total.runs, r->total.gpu_hours,
-		(unsigned long long)r->total.resumed);
+		(unsigned long long)r->total.resumed.count);
 	if (!r->found.len)
 		return;
 	fprintf(r->cli->out, "Lost since their last checkpoints: %.2f GPU-hours.\n", r->total.lost_gpu_hours);

@@ -14,6 +14,7 @@
 #ifndef SCHED_SIM_WHATIF_H
 #define SCHED_SIM_WHATIF_H
 
+#include "proto/value/resume_times.h"
 #include "sched/sched.h"
 #include "sched/record/state.h"
 #include "sched/sim/whatif_phase.h"
@@ -29,7 +30,7 @@ struct sch_whatif_life {
 	/* For how long it ran within the period, and how much of that it lost when it was preempted or reclaimed. */
 	uint64_t ran_usec, lost_usec;
 	uint32_t preemptions;
-	uint64_t resume_wait_usec; /* from the end of each such run to the next start */
+	struct mu_resume_times resumed; /* after those */
 	struct sch_whatif_phases phases;
 };
 struct sch_whatif_job {

@@ -228,15 +228,8 @@ static void count_loss(const struct sch_whatif *w, struct whatif_tale *t, const 
 
 	if (saved_usec)
 		lost_usec = MU_MIN(lost_usec, within(w, sch__run_since(j) + saved_usec, life->end_usec));
-	life->preemptions++;
+	life->preemptions += !j->het_offset;
 	life->lost_usec += lost_usec;
-}
-
-static void end_resume_wait(struct whatif_now *now, struct sch_whatif_life *life, int64_t usec)
-{
-	if (now->was_preempted && usec > life->end_usec)
-		life->resume_wait_usec += (uint64_t)(usec - life->end_usec);
-	now->was_preempted = false;
 }
 
 /* When both histories have had the entry: whatif__after_pauses. */
@@ -349,15 +342,10 @@ static void note_tasks(struct sch_whatif *w, const struct sch_job *j, bool other
 
 void sch_whatif_stop(struct sch_whatif *w)
 {
-	struct mu_view key = {0};
 	uint64_t id = 0;
 
 	whatif__count_up(w);
 	w->f.horizon_usec = w->now_usec;
-	for (struct whatif_tale *t; (t = mu_map_seek(&w->tales, key.data, key.len, key.data != NULL, &key.data, &key.len));) {
-		end_resume_wait(&t->real, &t->job.real, w->now_usec);
-		end_resume_wait(&t->other, &t->job.other, w->now_usec);
-	}
 	for (int other = 0; other < 2; other++) {
 		const struct sch_state *st = other ? w->b : w->a;
 
@@ -395,11 +383,11 @@ static void stand(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	}
 	if (runs && now->attempt)
 		pause(w, t, j, other);
-	if (mu_job_state_ended(j->state))
-		end_resume_wait(now, life, j->end_usec);
 	if (!runs || now->attempt)
 		return;
-	end_resume_wait(now, life, j->start_usec);
+	if (now->was_preempted && !j->het_offset)
+		mu_resume_times_add(&life->resumed, mu_resume_time(life->end_usec, j->start_usec));
+	now->was_preempted = false;
 	now->ran_before_usec = life->ran_usec;
 	now->attempt = j->attempt;
 	now->cpus = j->cpus_total;

@@ -309,7 +309,7 @@ def test_quota_whatif(t):
     check(busy["real"]["lost_gpu_hours"] == busy["what_if"]["useful_gpu_hours"] == 0 < busy["what_if"]["lost_gpu_hours"]
           <= busy["real"]["useful_gpu_hours"], "the GPU-hours of the borrower: %s", busy)
     text = c.run("muster", "whatif", "--from", "@1", "--replays", "0", "--set", "account:owner:QuotaTRES=gres/gpu=2").ok().out
-    check(re.search(r"GPU-hours in the period.*\nall +real .* 0 +-\n +what-if .* 1 ", text), "the report is\n%s", text)
+    check(re.search(r"GPU-hours in the period.*\nall +real .* 0 +0 +-\n +what-if .* 1 ", text), "the report is\n%s", text)
     c.run("scancel", "-u", "root").ok()
 
 
@@ -327,11 +327,11 @@ def test_quota_whatif_on_imported_history(t):
     import_jobs(c, HEADER + "".join(lines), "--accounts", accounts).ok()
     report = json.loads(c.run("muster", "whatif", "--from", "2000-01-01", "--json", "--replays", "0",
                               "--set", "account:owner:QuotaTRES=gres/gpu=2").ok().out)
-    names = ("wait_mean", "useful_gpu_hours", "lost_gpu_hours", "preemptions", "resume_wait_total")
+    names = ("wait_mean", "useful_gpu_hours", "lost_gpu_hours", "preemptions", "resumed", "resume_wait_total")
     figures = {(each["name"], side): [round(each[side][name], 2) for name in names]
                for each in report["accounts"] for side in ("real", "what_if")}
-    equal(figures, {("busy", "real"): [0, 2, 0, 0, 0], ("busy", "what_if"): [0, 1, 1, 1, 1800],
-                    ("owner", "real"): [1800, 1, 0, 0, 0], ("owner", "what_if"): [0, 1, 0, 0, 0]}, "the figures")
+    equal(figures, {("busy", "real"): [0, 2, 0, 0, 0, 0], ("busy", "what_if"): [0, 1, 1, 1, 1, 1800],
+                    ("owner", "real"): [1800, 1, 0, 0, 0, 0], ("owner", "what_if"): [0, 1, 0, 0, 0, 0]}, "the figures")
     report = json.loads(c.run("muster", "whatif", "--from", "2000-01-01", "--jobs", "--replays", "0", "--checkpoint-interval", "20",
                               "--set", "account:owner:QuotaTRES=gres/gpu=2").ok().out)
     equal((round(report["all"]["what_if"]["lost_gpu_hours"] * 1800), report["jobs"][0]["what_if"]["end_usec"] // 1000000 - BEGIN),

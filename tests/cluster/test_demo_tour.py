@@ -44,6 +44,16 @@ def check_nothing_invented(c):
         check("not respond" not in answer, "job %s: %s", job, answer)
 
 
+def check_time_to_resume(c):
+    """Some of the preempted jobs are still waiting."""
+    period = ("--from", "now-30days", "--json")
+    replayed = json.loads(c.run("muster", "whatif", "--replays", "0", *period, timeout=120).ok().out)["all"]["real"]
+    recorded, = (row for row in json.loads(c.run("muster", "interruptions", *period).ok().out)["nodes"] if row["cause"] == "preemption")
+    check(recorded["resumed"] < recorded["runs"], "all have resumed: %s", recorded)
+    equal((replayed["preemptions"], replayed["resumed"]), (recorded["runs"], recorded["resumed"]), "the preemptions and the resumed")
+    check(abs(replayed["resume_wait_total"] / replayed["resumed"] - recorded["mean_resume_usec"] / 1e6) < 1, "%s, %s", replayed, recorded)
+
+
 @test(sizes="ci full", build="plain", seconds=400, prolog=False)
 def test_demo_tour(t):
     c = t.cluster(controllers=1, nodes=0, web=True, name="demo", start=False)
@@ -62,3 +72,5 @@ def test_demo_tour(t):
     waited = [job for job, planned in waits if seconds(planned)]
     for job in waited[::max(len(waited) // size("demo_waits"), 1)]:
         check_division(c, job)
+    local.stop(c.c, "sim")  # No job ends while the figures are compared.
+    check_time_to_resume(c)

@@ -98,7 +98,7 @@ struct whatif_tally {
 	/* Within the period. A run that is preempted or reclaimed is lost, from its last assumed checkpoint on. */
 	double useful_gpu_hours, lost_gpu_hours;
 	uint32_t preemptions;
-	double resume_wait_sec; /* the sum over those preemptions */
+	struct mu_resume_times resumed; /* after those */
 };
 struct whatif_group {
 	const char *name;

@@ -70,7 +70,7 @@ static int count_run(void *arg, enum sch_sim_what what, uint32_t job, const Mu__
 	uint64_t usec = within_period(c->run, simulated->start_usec, simulated->end_usec);
 
 	if (life->preemptions)
-		life->resume_wait_usec += (uint64_t)(simulated->start_usec - life->end_usec);
+		mu_resume_times_add(&life->resumed, mu_resume_time(life->end_usec, simulated->start_usec));
 	else
 		life->start_usec = simulated->start_usec;
 	life->end_usec = simulated->end_usec;

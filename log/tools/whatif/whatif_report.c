@@ -101,7 +101,7 @@ static void add_work(struct whatif_tally *t, const struct sch_whatif_life *l, ui
 	t->useful_gpu_hours += gpus * (double)(l->ran_usec - l->lost_usec) / hour_usec;
 	t->lost_gpu_hours += gpus * (double)l->lost_usec / hour_usec;
 	t->preemptions += l->preemptions;
-	t->resume_wait_sec += (double)l->resume_wait_usec / 1e6;
+	mu_resume_times_add(&t->resumed, l->resumed);
 }
 
 static void add(const struct whatif_run *r, struct group *g, const struct sch_whatif_job *j)
@@ -316,20 +316,22 @@ static bool shows_lost_work(const struct whatif_run *r)
 
 static void work_row(FILE *out, const char *name, const char *which, const struct whatif_tally *t)
 {
-	fprintf(out, "%-20s %-8s %11.1f %11.1f %11u %14s\n", name, which, t->useful_gpu_hours, t->lost_gpu_hours,
-		t->preemptions, t->preemptions ? readable_duration(t->resume_wait_sec / t->preemptions).text : "-");
+	fprintf(out, "%-20s %-8s %11.1f %11.1f %11u %7llu %14s\n", name, which, t->useful_gpu_hours, t->lost_gpu_hours,
+		t->preemptions, (unsigned long long)t->resumed.count,
+		t->resumed.count ? readable_duration((double)mu_resume_times_mean_usec(t->resumed) / 1e6).text : "-");
 }
 
 static void print_work(FILE *out, const struct whatif_run *r, const struct whatif_groups *g)
 {
-	fprintf(out, "\n%-29s %11s %11s %11s %14s\n", "GPU-hours in the period", "useful", "lost", "preemptions",
-		"mean to resume");
+	fprintf(out, "\n%-29s %11s %11s %11s %7s %14s\n", "GPU-hours in the period", "useful", "lost", "preemptions",
+		"resumed", "mean to resume");
 	work_row(out, "all", "real", &g->all.real);
 	work_row(out, "", "what-if", &g->all.other);
 	for (size_t i = 0; i < g->accounts && i < GROUPS_TEXT; i++) {
 		work_row(out, g->account[i].name, "real", &g->account[i].real);
 		work_row(out, "", "what-if", &g->account[i].other);
 	}
+	fputs("These are the jobs submitted in the period; muster interruptions has the runs that ended in it.\n", out);
 	fputs("A run that is reclaimed or preempted loses its work since the last checkpoint that it has reported.\n", out);
 	if (r->rules.checkpoint_sec)
 		fputs("The assumed checkpoints count only in the what-if.\n", out);
@@ -596,7 +598,8 @@ static void tally(struct mu_json *j, const char *name, const struct whatif_tally
 	json_fixed(j, "useful_gpu_hours", t->useful_gpu_hours, 6);
 	json_fixed(j, "lost_gpu_hours", t->lost_gpu_hours, 6);
 	json_unsigned(j, "preemptions", t->preemptions);
-	json_fixed(j, "resume_wait_total", t->resume_wait_sec, 6);
+	json_unsigned(j, "resumed", t->resumed.count);
+	json_fixed(j, "resume_wait_total", (double)t->resumed.total_usec / 1e6, 6);
 	json_object_end(j);
 }
 
