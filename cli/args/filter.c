@@ -11,6 +11,7 @@
 #include "cli/client/caller.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "proto/config/sandbox.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
@@ -44,6 +45,13 @@ void cli_filter_id(struct cli *c, Mu__Query *query, const struct cli_job_id *id)
 		cli_filter_job(c, query, id->job + id->component);
 }
 
+bool cli_has_generated_users(struct cli *c)
+{
+	const Mu__ClusterRow *cluster = cli_cluster_row(c, &(struct mu_err){0});
+
+	return cluster && mu_cluster_is_generated(cluster->cluster_id);
+}
+
 /* Imported records may belong to users that this host does not know. */
 static bool has_imported_jobs(struct cli *c)
 {
@@ -63,26 +71,39 @@ static void add_user_name(struct cli *c, Mu__Query *query, char *name, struct mu
 	*err = (struct mu_err){0};
 }
 
+int cli_filter_user(struct cli *c, Mu__Query *query, char *name, struct mu_err *err)
+{
+	uint32_t uid;
+	int rc = cli_user_id(name, &uid, err);
+
+	if (!rc) {
+		add_u32(c, &query->uid, &query->n_uid, uid);
+		return 0;
+	}
+	if (rc != MU_EUSER || !cli_has_generated_users(c))
+		return rc;
+	add_user_name(c, query, name, err);
+	return 0;
+}
+
 static int add_users(struct cli *c, const char *list, Mu__Query *query, struct mu_err *err)
 {
 	size_t count;
 	char **words = cli_split(&c->arena, list, &count);
 
 	for (size_t i = 0; i < count; i++) {
-		uint32_t uid;
-		int rc = cli_user_id(words[i], &uid, err);
+		int rc = cli_filter_user(c, query, words[i], err);
 
+		if (!rc)
+			continue;
 		if (rc == MU_EUSER && c->command == MU_SCANCEL)
 			return mu_fail(err, rc, "Invalid user name: %s", words[i]);
 		/* Jobs keep their owner's name, so squeue finds them while the directory is down. */
 		if (rc == MU_EUSER && c->command == MU_SQUEUE && !cli_caller())
 			cli_error(c, "Invalid user: %s", words[i]);
-		else if (rc && (c->command != MU_SACCT || !has_imported_jobs(c)))
+		else if (c->command != MU_SACCT || !has_imported_jobs(c))
 			return rc;
-		if (rc)
-			add_user_name(c, query, words[i], err);
-		else
-			add_u32(c, &query->uid, &query->n_uid, uid);
+		add_user_name(c, query, words[i], err);
 	}
 	return 0;
 }

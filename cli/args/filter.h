@@ -8,6 +8,10 @@
 
 /* Sets QUERY's words (partition, account, qos, name) and users (-u, --me) from ARGS. 0 or a sentence. */
 int cli_filter_query(struct cli *c, const struct cli_args *args, Mu__Query *query, struct mu_err *err);
+/* Whether the cluster's history comes from a simulation, as the demo's does. No host knows its users. Blocks. */
+bool cli_has_generated_users(struct cli *c);
+/* Adds the user with that NAME or ID to QUERY. MU_EUSER if there is none. */
+int cli_filter_user(struct cli *c, Mu__Query *query, char *name, struct mu_err *err);
 /* Adds ID to QUERY->job. */
 void cli_filter_job(struct cli *c, Mu__Query *query, uint32_t id);
 /* Adds the job that ID names: of 12+1 the first component and, as ids of components follow one another, it. */

@@ -240,7 +240,8 @@ static const char *user_names(struct cli *c, const char *list)
 
 		if (cli_user_id(words[i], &uid, &(struct mu_err){0})) {
 			if (strcmp(words[i], "me") != 0) {
-				cli_say(c, "warning: there is no user %s on this host", words[i]);
+				if (!cli_has_generated_users(c))
+					cli_say(c, "warning: there is no user %s on this host", words[i]);
 				continue;
 			}
 			uid = getuid();

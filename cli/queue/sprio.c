@@ -215,9 +215,8 @@ static int read_query(struct cli *c, const struct cli_args *args, Mu__Query *ask
 		ask->partition = cli_split(&c->arena, parts, &ask->n_partition);
 	if (users) {
 		char **names = cli_split(&c->arena, users, &n);
-		ask->uid = mu_arena_alloc(&c->arena, (n + 1) * sizeof *ask->uid);
 		for (size_t i = 0; i < n; i++) {
-			if (cli_user_id(names[i], &ask->uid[ask->n_uid++], NULL))
+			if (cli_filter_user(c, ask, names[i], err))
 				return mu_fail(err, MU_EUSER, "Invalid user id: %s", names[i]);
 		}
 	}

@@ -74,12 +74,13 @@ static int make_query(struct cli *c, const struct wrapper_filter *filter, Mu__Qu
 		return mu_fail(err, MU_EINVAL, "\"%.80s\" names no user", filter->users);
 	query->has_what = query->has_slim = query->slim = 1;
 	query->what = MU__WHAT__WHAT_JOBS;
-	query->uid = mu_arena_alloc(&c->arena, (users + 1) * sizeof *query->uid);
+	if (filter->has_uid) {
+		query->uid = mu_arena_dup(&c->arena, &filter->uid, sizeof filter->uid);
+		query->n_uid = 1;
+	}
 	for (size_t i = 0; i < users; i++)
-		if (cli_user_id(user[i], &query->uid[query->n_uid++], err))
+		if (cli_filter_user(c, query, user[i], err))
 			return err->code;
-	if (filter->has_uid)
-		query->uid[query->n_uid++] = filter->uid;
 	if (filter->queue)
 		query->partition = cli_split(&c->arena, filter->queue, &query->n_partition);
 	for (size_t i = 0; i < filter->ids; i++)

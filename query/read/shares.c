@@ -143,12 +143,11 @@ static bool job_asked(const struct answer *a, uint32_t id)
 static bool wanted(const struct answer *a, const Mu__PriorityRow *row)
 {
 	const Mu__Query *q = a->query;
-	bool uid = q->n_uid == 0;
+	bool uid = q->n_user ? any_of(q->user, q->n_user, row->user) : q->n_uid == 0;
 
 	for (size_t i = 0; i < q->n_uid && !uid; i++)
 		uid = q->uid[i] == row->uid;
-	return uid && job_asked(a, row->job) && any_of(q->user, q->n_user, row->user) &&
-	       any_of(q->partition, q->n_partition, row->partition) &&
+	return uid && job_asked(a, row->job) && any_of(q->partition, q->n_partition, row->partition) &&
 	       any_of(q->account, q->n_account, row->account) && answer_may_see(a, row->uid, row->account);
 }
 

@@ -44,6 +44,18 @@ def check_nothing_invented(c):
         check("not respond" not in answer, "job %s: %s", job, answer)
 
 
+def check_own_users(c):
+    """No host knows them."""
+    job, user = c.run("squeue", "-h", "-tPD", "-o", "%A %u").ok().out.split()[:2]
+    for command in (("squeue", "-h", "-o", "%u"), ("sacct", "-nXP", "-o", "user"), ("sprio", "-h", "-o", "%u")):
+        listed = c.run(*command, "-u", user).ok()
+        equal((set(listed.out.split()), listed.err), ({user}, ""), "the users and the errors of " + command[0])
+    others = [line for line in c.run("squeue", "-h", "-o", "%u %A").ok().out.splitlines() if line.split()[0] != user]
+    c.run("scancel", "-u", user, "-t", "PD").ok()
+    left = c.run("squeue", "-h", "-o", "%u %A").ok().out.splitlines()
+    check(f"{user} {job}" not in left and set(others) <= set(left), "scancel -u %s left %s", user, left)
+
+
 def check_time_to_resume(c):
     """Some of the preempted jobs are still waiting."""
     period = ("--from", "now-30days", "--json")
@@ -74,3 +86,4 @@ def test_demo_tour(t):
         check_division(c, job)
     local.stop(c.c, "sim")  # No job ends while the figures are compared.
     check_time_to_resume(c)
+    check_own_users(c)
