@@ -1,13 +1,10 @@
 /* exec/agent/gpu_store.c: see gpu_store.h. */
 #include "exec/agent/gpu_store.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "exec/common/spool.h"
-#include "log/os/diag.h"
-#include "proto/schema/pb.h"
+#include "exec/agent/health_file.h"
 
 #define STORE_FILE "gpu-health"
 
@@ -80,17 +77,11 @@ bool gpu_store_load(const struct agent *a, struct gpu_store *store, struct gpu_h
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const struct exe_inventory *inv = &a->inventory;
-	const char *path = mu_arena_printf(&arena, "%s/" STORE_FILE, a->spool);
-	ProtobufCMessage *message = NULL;
-	struct mu_err err = {0};
-	int code =
-	    exe_spool_read_pb(AT_FDCWD, path, &mu__gpu_health_file__descriptor, &arena, &message, &err);
-	const Mu__GpuHealthFile *file = (const Mu__GpuHealthFile *)message;
+	bool is_of_this_boot = false;
+	const Mu__GpuHealthFile *file =
+	    health_file_load(a, STORE_FILE, &mu__gpu_health_file__descriptor, &arena, &is_of_this_boot);
 
-	if (code && code != MU_ENOENT)
-		diag_info("%s; earlier errors of the GPUs are not known", err.text);
-	if (code || file->boot_id.len != sizeof inv->boot_id ||
-	    memcmp(file->boot_id.data, inv->boot_id, sizeof inv->boot_id) != 0)
+	if (!file || !is_of_this_boot)
 		return false;
 	store->log_next = file->log_next;
 	store->resume_pos = file->resume_pos;
@@ -104,10 +95,8 @@ bool gpu_store_load(const struct agent *a, struct gpu_store *store, struct gpu_h
 void gpu_store_save(const struct agent *a, struct gpu_store *store, const struct gpu_health *health)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
 	const struct exe_inventory *inv = &a->inventory;
 	Mu__GpuHealthFile file = MU__GPU_HEALTH_FILE__INIT;
-	struct mu_err err = {0};
 
 	file.boot_id = (ProtobufCBinaryData){sizeof inv->boot_id, (uint8_t *)inv->boot_id};
 	file.log_next = store->log_next;
@@ -116,11 +105,5 @@ void gpu_store_save(const struct agent *a, struct gpu_store *store, const struct
 	for (size_t i = 0; i < inv->unit_count; i++)
 		if (health[i].uuid[0])
 			file.gpu[file.n_gpu++] = stored_gpu(&health[i], &arena);
-	mu_pb_pack(&file.base, &packed);
-	if (packed.len == store->saved.len && memcmp(packed.data, store->saved.data, packed.len) == 0)
-		return;
-	mu_buf_reset(&store->saved);
-	mu_buf_add(&store->saved, packed.data, packed.len);
-	if (exe_spool_write(a->spool_dir, STORE_FILE, packed.data, packed.len, 0644, false, &err))
-		diag_error("cannot save the state of the GPUs: %s", err.text);
+	health_file_save(a, STORE_FILE, &file.base, &store->saved);
 }

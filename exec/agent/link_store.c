@@ -1,15 +1,11 @@
 /* exec/agent/link_store.c: see link_store.h. */
 #include "exec/agent/link_store.h"
 
-#include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 
+#include "exec/agent/health_file.h"
 #include "exec/common/gpu.pb-c.h"
-#include "exec/common/spool.h"
-#include "log/os/diag.h"
 #include "proto/schema/message_new.h"
-#include "proto/schema/pb.h"
 
 #define STORE_FILE "link-health"
 
@@ -28,20 +24,12 @@ static void load_events(const Mu__LinkHealth *stored, struct exe_link_health *h)
 void link_store_load(const struct agent *a, struct link_store *store, struct exe_links *links)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *path = mu_arena_printf(&arena, "%s/" STORE_FILE, a->spool);
-	ProtobufCMessage *message = NULL;
-	struct mu_err err = {0};
-	int code =
-	    exe_spool_read_pb(AT_FDCWD, path, &mu__link_health_file__descriptor, &arena, &message, &err);
-	const Mu__LinkHealthFile *file = (const Mu__LinkHealthFile *)message;
+	bool is_of_this_boot = false;
+	const Mu__LinkHealthFile *file =
+	    health_file_load(a, STORE_FILE, &mu__link_health_file__descriptor, &arena, &is_of_this_boot);
 
-	if (code && code != MU_ENOENT)
-		diag_info("%s; it is not known which ports were up", err.text);
-	if (code)
+	if (!file)
 		return;
-	bool is_same_boot = file->boot_id.len == sizeof a->inventory.boot_id &&
-			    memcmp(file->boot_id.data, a->inventory.boot_id, file->boot_id.len) == 0;
-
 	store->resume_pos = file->resume_pos;
 	for (size_t i = 0; i < file->n_link && i < EXE_LINKS_MAX; i++) {
 		const Mu__LinkHealth *stored = file->link[i];
@@ -53,7 +41,7 @@ void link_store_load(const struct agent *a, struct link_store *store, struct exe
 					      .best_width = stored->best_width};
 		(void)snprintf(h->name.id, sizeof h->name.id, "%s", stored->id);
 		(void)snprintf(h->name.device, sizeof h->name.device, "%s", stored->device);
-		if (is_same_boot)
+		if (is_of_this_boot)
 			load_events(stored, h);
 	}
 }
@@ -87,9 +75,7 @@ static Mu__LinkHealth *stored_link(const struct exe_link_health *h, struct mu_ar
 void link_store_save(const struct agent *a, struct link_store *store, const struct exe_links *links)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
 	Mu__LinkHealthFile file = MU__LINK_HEALTH_FILE__INIT;
-	struct mu_err err = {0};
 
 	file.boot_id = (ProtobufCBinaryData){sizeof a->inventory.boot_id, (uint8_t *)a->inventory.boot_id};
 	file.resume_pos = store->resume_pos;
@@ -97,11 +83,5 @@ void link_store_save(const struct agent *a, struct link_store *store, const stru
 	for (uint32_t i = 0; i < links->count; i++)
 		if (links->link[i].was_up)
 			file.link[file.n_link++] = stored_link(&links->link[i], &arena);
-	mu_pb_pack(&file.base, &packed);
-	if (packed.len == store->saved.len && memcmp(packed.data, store->saved.data, packed.len) == 0)
-		return;
-	mu_buf_reset(&store->saved);
-	mu_buf_add(&store->saved, packed.data, packed.len);
-	if (exe_spool_write(a->spool_dir, STORE_FILE, packed.data, packed.len, 0644, false, &err))
-		diag_error("cannot save the state of the links: %s", err.text);
+	health_file_save(a, STORE_FILE, &file.base, &store->saved);
 }
