@@ -9,6 +9,7 @@
 #define USEC INT64_C(1000000)
 
 enum {
+	LOWEST_PCIE_RATE = 25,	 /* 2.5 GT/s */
 	UNREADABLE_SCANS = 2,	 /* one can meet a driver that is being loaded */
 	TRAINING_USEC = 10000000 /* a link that comes up has errors of no importance */
 };
@@ -212,11 +213,16 @@ static void take_absence(struct exe_link_health *h, bool adapter_is_present)
 	h->has_been_active = false;
 }
 
+/* The generation and width of a GPU's link "may be reduced when the GPU is not in use" (nvidia-smi(1), GPU Link information).
+ * So only its width counts, and only at full speed. */
 static bool is_slow(const struct exe_link_health *h)
 {
 	bool is_narrow = h->width && h->width < h->best_width;
+	bool has_lower_rate = h->rate && h->rate < h->best_rate;
 
-	return is_narrow || (h->rate && h->rate < h->best_rate);
+	if (h->name.is_gpu)
+		return is_narrow && !has_lower_rate && h->rate != LOWEST_PCIE_RATE;
+	return is_narrow || has_lower_rate;
 }
 
 static enum mu_condition state_condition(const struct exe_link_health *h)

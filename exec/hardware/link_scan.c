@@ -117,12 +117,10 @@ static void read_pcie(const struct exe_link_source *source, const char *dir, str
 {
 	char text[TEXT_BYTES];
 
-	if (!r->name.is_gpu) { /* An idle GPU lowers its speed to save power. */
-		read_text(source, dir, "current_link_speed", text);
-		r->rate = strncmp(text, "Unknown", strlen("Unknown")) == 0 ? 0 : parse_tenths(text);
-	}
 	read_text(source, dir, "current_link_width", text);
 	r->width = parse_lanes(text);
+	read_text(source, dir, "current_link_speed", text);
+	r->rate = strncmp(text, "Unknown", strlen("Unknown")) == 0 ? 0 : parse_tenths(text);
 	read_counters(source, dir, EXE_PLACE_PCIE, r);
 }
 

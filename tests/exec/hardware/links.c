@@ -168,9 +168,20 @@ Test(links, rates_and_widths)
 	     {ADAPTER "device/current_link_speed", "2.5 GT/s PCIe", 5,
 	      "hold mlx5_0: the PCIe link is degraded (2.5 GT/s x8 instead of 32 GT/s x8)"},
 	     {ADAPTER "device/current_link_speed", "32.0 GT/s PCIe", 5, ""},
-	     {GPU "current_link_speed", "2.5 GT/s PCIe", 5, ""}, {GPU "current_link_width", "63", 5, ""},
+	     {GPU "current_link_width", "63", 5, ""},
 	     {GPU "current_link_width", "8", 5,
-	      "hold gpu 0000:1b:00.0: the PCIe link is degraded (x8 instead of x16)"});
+	      "hold gpu 0000:1b:00.0: the PCIe link is degraded (16 GT/s x8 instead of 16 GT/s x16)"});
+}
+
+Test(links, idle_gpu_saves_power)
+{
+	put(GPU "current_link_speed", "2.5 GT/s PCIe");
+	PLAY({GPU "current_link_width", "8", 3600, ""}, {GPU "current_link_width", "16", 5, ""},
+	     {GPU "current_link_speed", "16.0 GT/s PCIe", 5, ""},
+	     {GPU "current_link_speed", "5.0 GT/s PCIe", 5, ""}, {GPU "current_link_width", "2", 5, ""},
+	     {NULL, NULL, 3600, ""},
+	     {GPU "current_link_speed", "16.0 GT/s PCIe", 5,
+	      "hold gpu 0000:1b:00.0: the PCIe link is degraded (16 GT/s x2 instead of 16 GT/s x16)"});
 }
 
 Test(links, counters)
