@@ -119,7 +119,7 @@ static enum mu_condition xid_condition(const struct agent *a, uint32_t xid)
 
 static uint64_t states_of(const struct gpu_health *h)
 {
-	return (h->present | MU_CONDITION_BIT(h->driver)) & ~MU_CONDITION_BIT(MU_GPU_NONE);
+	return (h->present | h->compared | MU_CONDITION_BIT(h->driver)) & ~MU_CONDITION_BIT(MU_GPU_NONE);
 }
 
 void gpu_health_text(const struct gpu_health *h, enum mu_condition condition, char text[GPU_TEXT_BYTES])
@@ -452,6 +452,7 @@ void gpu_health_scanned(struct agent *a, struct gpu_health *health, const Mu__Gp
 		if (!u->card)
 			continue;
 		h->driver = found->driver_condition;
+		h->compared = scanned_states(u, found) & MU_CONDITION_BIT(MU_FABRIC_NVLINK_DEGRADED);
 		if (!h->monitored || u->missing)
 			h->present = scanned_states(u, found);
 		judge(a, h, u);

@@ -19,7 +19,8 @@ enum { GPU_TEXT_BYTES = 200 };
 struct gpu_health {
 	char uuid[128]; /* of the card that the rest is about */
 	/* What has been observed. The sets have MU_CONDITION_BIT of each condition. */
-	uint64_t present; /* states, as the monitor saw them if MONITORED, else the last scan */
+	uint64_t present;  /* states, as the monitor saw them if MONITORED, else the last scan */
+	uint64_t compared; /* states that only a scan sees, because it has all cards */
 	uint64_t events;
 	uint64_t overruled;	  /* states that were present at a resume, and have been ever since */
 	enum mu_condition driver; /* why scans see no GPU */

@@ -14,7 +14,8 @@ struct card {
 	nvml_device_t device, parent; /* of a part of a card its card, else NULL */
 	unsigned gpu_instance, compute_instance;
 	unsigned long long sampled_usec;
-	unsigned char to_switch;
+	unsigned char to_switch, links_up;
+	bool has_links; /* NVML has given the state of one */
 	int failure; /* why there is no handle; 0: there is one */
 };
 
@@ -266,14 +267,25 @@ static int card_at(const Mu__GpuReport *report, const char *pci)
 	return -1;
 }
 
+static bool link_sleeps(nvml_device_t device, unsigned link)
+{
+	struct nvml_field field = {.id = NVML_FIELD_LINK_STATE, .scope = link};
+	return nvml.nvmlDeviceGetFieldValues && nvml.nvmlDeviceGetFieldValues(device, 1, &field) == NVML_OK && !field.code &&
+	       field.value.number == NVML_LINK_ASLEEP;
+}
+
 /* Links go from card to card, or all to a switch that joins every card on it. */
 static void count_links(const Mu__GpuReport *report, size_t at)
 {
 	struct nvml_pci far;
 	unsigned active;
 	for (unsigned link = 0; link < NVML_LINKS; link++) {
-		if (nvml.nvmlDeviceGetNvLinkState(nvml.card[at].device, link, &active) || !active ||
-		    nvml.nvmlDeviceGetNvLinkRemotePciInfo_v2(nvml.card[at].device, link, &far))
+		if (nvml.nvmlDeviceGetNvLinkState(nvml.card[at].device, link, &active))
+			continue;
+		nvml.card[at].has_links = true;
+		if (active || link_sleeps(nvml.card[at].device, link))
+			nvml.card[at].links_up++;
+		if (!active || nvml.nvmlDeviceGetNvLinkRemotePciInfo_v2(nvml.card[at].device, link, &far))
 			continue;
 		int to = card_at(report, far.bus_id);
 		if (to >= 0 && to != (int)at)
@@ -281,6 +293,21 @@ static void count_links(const Mu__GpuReport *report, size_t at)
 		else if (to < 0)
 			nvml.card[at].to_switch++;
 	}
+}
+
+/* NVML does not say how many links a card should have, but the cards on NVSwitches all have as many. MIG mode turns links off,
+ * and without persistence mode they may still be training. */
+static bool lacks_links(const Mu__GpuReport *report, size_t at)
+{
+	const Mu__GpuCard *c = report->card[at];
+	size_t better = 0;
+	if (!nvml.card[at].has_links || c->no_instances || c->not_persistent)
+		return false;
+	for (size_t i = 0; i < report->n_card; i++)
+		if (nvml.card[i].to_switch && nvml.card[i].links_up > nvml.card[at].links_up &&
+		    strcmp(report->card[i]->product, c->product) == 0)
+			better++;
+	return 2 * better > report->n_card;
 }
 
 static void take_links(Mu__GpuReport *report, struct mu_arena *arena)
@@ -291,6 +318,9 @@ static void take_links(Mu__GpuReport *report, struct mu_arena *arena)
 	     i++)
 		if (!report->card[i]->mig)
 			count_links(report, i);
+	for (uint32_t i = 0; i < report->n_card; i++)
+		if (lacks_links(report, i))
+			exe_gpu_condition(report, arena, i, MU_FABRIC_NVLINK_DEGRADED);
 	for (size_t i = 0; i < report->n_card; i++)
 		for (size_t k = 0; k < report->n_card; k++) {
 			unsigned a = nvml.card[i].to_switch, b = nvml.card[k].to_switch;

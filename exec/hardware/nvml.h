@@ -33,6 +33,8 @@ enum {
 	NVML_HEALTH_TIMEOUT_RECOVERY = 6,
 	NVML_HEALTH_CONFIGURATION = 8, /* four bits: 0 not supported, 1 correct, else what is incorrect */
 	NVML_FIELD_RECOVERY_ACTION = 230, /* 0 none, 1 reset, 2 reboot, 3 drain P2P, 4 drain and reset, 5 IMEX */
+	NVML_FIELD_LINK_STATE = 165, /* of the link in the field's scope: 0 inactive, 1 active, 2 asleep */
+	NVML_LINK_ASLEEP = 2,
 	NVML_LINKS = 36, /* NvLinks of one card, at most */
 	NVML_EVENT_XID = 0x8, /* the only type that can name a MIG instance */
 	NVML_EVENTS_OF_FAULTS = 0xfe0a, /* Xids, and all types about ECC, retired memory, availability and recovery */

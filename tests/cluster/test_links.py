@@ -2,13 +2,14 @@
 import json
 import os
 import pathlib
+import re
 import signal
 import time
 
 import rest
 import wire
 from harness import USER, check, equal, local, test, wait_until
-from test_gpus import cards, cluster, drained
+from test_gpus import cards, cluster, drained, rescan
 from test_monitoring import expect
 from test_newer_commands import configure
 from test_resume import ENABLED, runs
@@ -155,6 +156,29 @@ def test_gpu_links(t):
     cards(c, "n1", lambda text: text + "fabric card=0 state=3 health=0x1a9\n")
     os.kill(local.child_of(c.c, "n1"), signal.SIGHUP)
     wait_conditions(c, "n1", ("PCIE_SLOW", "gpu 0000:11:00.0", "hold"), ("NVLINK_DEGRADED", "gpu 0", "hold"))
+
+
+@test(sizes="ci full", prolog=False)
+def test_nvlink_down(t):
+    """A GPU with fewer links to NVSwitches than its peers has a condition, also while in use. Bridges and sleeping links are none."""
+    c = cluster(t, nvml=4, nodes=1)
+
+    def plug(*links):
+        words = iter(links)
+        cards(c, "n1", lambda text: re.sub(r"(?m)^(card .* cpus=\S+).*", lambda card: card[1] + " " + next(words), text))
+        rescan(c)
+    job = c.sbatch("--gres=gpu:4", "-o", "out", "--wrap", "echo began; until [ -e go ]; do sleep 0.2; done", user=USER)
+    c.wait_text("out", "began")
+    switch = "links=99:18"
+    for healthy in (switch, switch, switch, "asleep=18"), ("links=1:4,2:4", "links=0:4,2:4", "links=0:4,1:4", ""):
+        plug(switch, "links=99:17", switch, switch)
+        wait_conditions(c, "n1", ("NVLINK_DEGRADED", "gpu 1", "hold"))
+        time.sleep(2)  # The monitor reports meanwhile.
+        equal(conditions(c, "n1"), [("NVLINK_DEGRADED", "gpu 1", "hold")], "the conditions of the busy node")
+        plug(*healthy)
+        wait_conditions(c, "n1")
+    pathlib.Path(c.home, "go").touch()
+    equal(c.wait_ended(job)[job][0], "COMPLETED", "the job")
 
 
 @test(sizes="ci full", prolog=False)

@@ -2,6 +2,7 @@
  * is in the text file that FAKE_NVML names, read anew on every call, so that a test changes it by putting
  * another in its place (rename). One thing a line, words KEY=VALUE; in names _ stands for a blank:
  *   card uuid=GPU-0 pci=00000000:10:00.0 minor=0 name=NVIDIA_H100 mem=81920 cpus=0-1 links=1:6,2:6 mig=1
+ *                           links=99:18: a number that no card has is a switch; asleep=18: so many links sleep
  *   part card=0 uuid=MIG-0 gi=3 ci=0 name=NVIDIA_H100_MIG_1g.10gb mem=9728       a part of a card with mig=1
  *   use card=0 pid=4711 mem=512 util=37   MiB, percent; part=0: of that part
  *                           list=1: a graphics process; list=2: an MPS client
@@ -306,6 +307,10 @@ int nvmlDeviceGetFieldValues(nvml_device_t d, int count, struct nvml_field *fiel
 	for (int i = 0; i < count; i++) {
 		field[i].code = field[i].id == NVML_FIELD_RECOVERY_ACTION ? query("recovery", d) : NVML_NOT_SUPPORTED;
 		field[i].value.number = (unsigned)said("recovery", d, "action", 0);
+		if (field[i].id == NVML_FIELD_LINK_STATE && field[i].scope < number(line_of(d), "asleep", 0)) {
+			field[i].code = SUCCESS;
+			field[i].value.number = NVML_LINK_ASLEEP;
+		}
 	}
 	return code;
 }
