@@ -427,13 +427,17 @@ class Cluster:
     # -- what it leaves behind
 
     def unclean(self):
-        """Groups of jobs, and so their processes, on nodes that are called idle. Taking the cluster down would sweep them away unseen."""
+        """Groups of jobs, and so their processes, on nodes that are called idle, and of node tests that are over on any node.
+        Taking the cluster down would sweep them away unseen."""
         def job_groups(node=None):
             return [group for group in local.cgroups(self.c, node) if re.search(r"/job_[0-9_]+$", group)]
         if not job_groups() or not self.up_controllers():
             return []
         idle = self.run("sinfo", "-h", "-N", "-o", "%N:%t", timeout=10).out.split()
-        groups = [group for node in self.c["nodes"] if node + ":idle" in idle and local.child_of(self.c, node) for group in job_groups(node)]
+        tests = self.run("sacct", "-X", "-n", "-P", "-u", "root", "--name=node-test", "-S", "now-1days", "-o", "JobID,State", timeout=10).out
+        is_over = {job: state != "RUNNING" for job, state in (line.split("|") for line in tests.splitlines())}
+        groups = [group for node in self.c["nodes"] if local.child_of(self.c, node) for group in job_groups(node)
+                  if is_over.get(re.search(r"/job_([0-9]*)[0-9_]*$", group)[1], node + ":idle" in idle)]
         suspended = groups and self.run("squeue", "-h", "-t", "suspended", timeout=10).out
         return [] if suspended else ["cgroup " + group for group in groups]
 

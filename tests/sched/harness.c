@@ -66,6 +66,8 @@ struct on_node {
 	uint32_t gpu_used[GPUS_SEEN];
 	uint64_t mem;
 	uint32_t cpus;
+	uint32_t test, test_cpus; /* the node test that holds it */
+	bool test_runs, is_tested; /* IS_TESTED: it is not the partner */
 };
 
 /* A GPU is held whole, or as shards, or as MPS units, and then by no more than it has. */
@@ -144,6 +146,41 @@ static void use_alloc(struct usage *u, const Mu__AllocNode *a, uint32_t job)
 	mu_bits_free(&cpu);
 }
 
+/* A test holds its nodes apart from the jobs, which may take them at any time. */
+static void use_for_test(struct usage *u, const Mu__JobRow *test, size_t i)
+{
+	const Mu__AllocNode *a = test->alloc[i];
+	struct on_node *n = mu_map_get_str(&u->nodes, a->node);
+	MU_CLEANUP(mu_bits_free) struct mu_bits cpu = {0};
+	if (!a->released && !n && !u->partial)
+		h_fail(u->h, "test %u holds %s, which is no node", test->id, a->node);
+	if (a->released || !n)
+		return;
+	if (n->test)
+		h_fail(u->h, "tests %u and %u both hold %s", n->test, test->id, a->node);
+	if (mu_bits_parse(&cpu, a->cpu_list ? a->cpu_list : "", 65535) || !mu_bits_count(&cpu))
+		h_fail(u->h, "test %u: CPU list %s", test->id, a->cpu_list);
+	n->test = test->id;
+	n->test_cpus = mu_bits_count(&cpu);
+	n->test_runs = test->state == JOB_RUNNING;
+	n->is_tested = i == 0;
+}
+
+static void check_test(struct usage *u, const struct on_node *n, const Mu__NodeRow *r)
+{
+	const struct sch_job *known = sch__node(u->h->st, r->name)->test.job;
+	if (n->test != (known ? known->id : 0))
+		h_fail(u->h, "%s says that test %u holds it, the jobs say %u", r->name, known ? known->id : 0, n->test);
+	if (!n->test_runs)
+		return;
+	if (n->cpus || n->mem)
+		h_fail(u->h, "test %u goes on although a job has %s", n->test, r->name);
+	if (n->test_cpus > r->cpus)
+		h_fail(u->h, "test %u has %u CPUs of the %u of %s", n->test, n->test_cpus, r->cpus, r->name);
+	if (n->is_tested && (!r->repair || r->repair->job != n->test))
+		h_fail(u->h, "test %u runs, but %s does not wait for its result", n->test, r->name);
+}
+
 static int add_node(void *arg, const struct sch_key *key, const uint8_t *row, size_t len)
 {
 	struct usage *u = arg;
@@ -181,8 +218,11 @@ static int add_job(void *arg, const struct sch_key *key, const uint8_t *row, siz
 			h_fail(u->h, "job %u runs without its CPUs", j->id);
 	if ((j->state == JOB_RUNNING || j->state == JOB_SUSPENDED) && !j->n_alloc)
 		h_fail(u->h, "job %u runs nowhere", j->id);
-	for (size_t i = 0; i < j->n_alloc && !j->is_node_test; i++) /* Its nodes stay free for any job. */
-		use_alloc(u, j->alloc[i], j->id);
+	for (size_t i = 0; i < j->n_alloc; i++)
+		if (j->is_node_test)
+			use_for_test(u, j, i);
+		else
+			use_alloc(u, j->alloc[i], j->id);
 	for (size_t i = 0; i < j->n_left; i++)
 		use_alloc(u, j->left[i], j->id);
 	if (mu_job_state_ended(j->state) && j->state != JOB_REQUEUED && !j->end_usec)
@@ -201,6 +241,7 @@ static int check_node(void *arg, const struct sch_key *key, const uint8_t *row, 
 		mu_bits_andnot(&n->overlapped, &n->cpu);
 		n->cpus += mu_bits_count(&n->overlapped);
 		mu_bits_free(&n->overlapped);
+		check_test(u, n, r);
 	}
 	if (!n)
 		h_fail(u->h, "a node row does not decode");
@@ -258,6 +299,9 @@ static void check_changed_usage(struct harness *h)
 		const Mu__NodeRow *node = sch_node(h->st, name);
 		for (size_t k = 0; k < node->n_job; k++)
 			mu_map_put_u64(&jobs, node->job[k], &jobs);
+		const struct sch_job *test = sch__node(h->st, name)->test.job;
+		if (test)
+			mu_map_put_u64(&jobs, test->id, &jobs);
 	}
 	if (jobs.count)
 		sch_rows(h->st, SCH_ROW_PARTITION, add_part, &u);
