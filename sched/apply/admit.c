@@ -20,6 +20,7 @@
 #include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
 #include "sched/record/require_level.h"
+#include "sched/repair/record.h"
 #include "sched/job/gpu_faults.h"
 #include "sched/job/evolve_job.h"
 #include "sched/apply/evolve_node.h"
@@ -262,6 +263,9 @@ static int admit_node(const struct sch_state *st, Mu__Event *e, struct mu_err *e
 			return MU_EINVAL;
 	for (size_t i = 0; returns && i < u->n_node; i++)
 		if (sch__abandoned_check_resume(sch__node(st, u->node[i]), err))
+			return MU_EINVAL;
+	for (size_t i = 0; sch__gpus_are_overruled(st, u) && i < u->n_node; i++)
+		if (sch__repair_check_resume(sch__node(st, u->node[i]), err))
 			return MU_EINVAL;
 	if (returns && (check_completing(st, u, err) || check_draining(st, u, err)))
 		return MU_EINVAL;

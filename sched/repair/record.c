@@ -86,6 +86,22 @@ void sch__repair_registered(struct sch_ev *ev, struct sch_node *n, bool has_rebo
 		take_out(ev, n, MU_CAUSE(FAULT), sch__gpu_hold(n->row));
 }
 
+/* The end of a maintenance is no order to skip the test. */
+static bool resume_ends_other_state(const Mu__NodeRow *row)
+{
+	return sch__repair_is_taken_over(row) || row->base_state == NODE_DOWN;
+}
+
+int sch__repair_check_resume(const struct sch_node *n, struct mu_err *err)
+{
+	if (!n || mu_repair_of(n->row)->phase != MU_PHASE(REPAIRING) || resume_ends_other_state(n->row))
+		return 0;
+	return mu_fail(err, MU_EINVAL,
+		       "MusterNodeRepair is running for node %s, and could disturb jobs there. "
+		       "Wait for its end, or kill it on the controller that runs it",
+		       n->row->name);
+}
+
 void sch__repair_resumed(struct sch_ev *ev, struct sch_node *n)
 {
 	Mu__NodeRepair next;
@@ -94,10 +110,8 @@ void sch__repair_resumed(struct sch_ev *ev, struct sch_node *n)
 		take_out(ev, n, MU_CAUSE(RESUME), "resumed by an operator");
 		return;
 	}
-	/* The end of a maintenance is no order to skip the test. */
-	bool ends_other_state = sch__repair_is_taken_over(n->row) || n->row->base_state == NODE_DOWN;
-
-	if (!mu_repair_hold(n->row) || ends_other_state || !sch__repair_next(n->row, MU_CAUSE(RESUME), &next))
+	if (!mu_repair_hold(n->row) || resume_ends_other_state(n->row) ||
+	    !sch__repair_next(n->row, MU_CAUSE(RESUME), &next))
 		return;
 	next.detail = (char *)"resumed by an operator";
 	SCH_SET(&next, tries, 0);

@@ -10,6 +10,9 @@
 /* N has registered. HAS_REBOOTED: with a new boot, and not for a job or by power saving. */
 void sch__repair_registered(struct sch_ev *ev, struct sch_node *n, bool has_rebooted);
 
+/* Admission of an operator's resume of N, which may be NULL. One that is already in flight leaves the repair as it is. */
+int sch__repair_check_resume(const struct sch_node *n, struct mu_err *err);
+
 /* Call this before an operator's resume is applied to N. */
 void sch__repair_resumed(struct sch_ev *ev, struct sch_node *n);
 

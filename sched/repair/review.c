@@ -351,8 +351,7 @@ static void review_waiting(struct review *r, const struct sch_node *n)
 static void review_repairing(struct review *r, const struct sch_node *n)
 {
 	/* A new leader may have started the program again. */
-	if (r->settings.program &&
-	    !has_timed_out(r, n->row->repair->since_usec, r->settings.timeout_sec + LATE_REPORT_SEC))
+	if (!has_timed_out(r, n->row->repair->since_usec, r->settings.timeout_sec + LATE_REPORT_SEC))
 		return;
 	r->decided->step[r->decided->n_step++] = repair_failed(n->row, "has no result", r->arena);
 }
@@ -388,7 +387,7 @@ static void review_node(struct review *r, const struct sch_node *n)
 {
 	Mu__NodeRepair__Phase phase = mu_repair_of(n->row)->phase;
 
-	if (!r->settings.test && !mu_repair_is_configured(&r->settings)) {
+	if (!r->settings.test && !mu_repair_is_configured(&r->settings) && phase != MU_PHASE(REPAIRING)) {
 		if (mu_repair_move(phase, MU_CAUSE(DISMISSED), &phase))
 			(void)add_step(r, n, MU_CAUSE(DISMISSED), "neither a test nor a repair is configured",
 				       NULL);

@@ -23,6 +23,7 @@ REPAIR = """#!/bin/sh
 echo "repair $1 $MUSTER_REPAIR_TRY" >>{home}/calls
 while [ -e {home}/gate.repair ]; do sleep 0.1; done
 rm -f {home}/bad.$1
+[ ! -e {home}/resumes ] || PATH={path} scontrol update nodename=$1 state=resume || exit
 [ ! -d {dir}/sys ] || echo '4: ACTIVE' >{dir}/sys/$1/class/infiniband/mlx5_0/ports/1/state
 """
 
@@ -30,8 +31,9 @@ rm -f {home}/bad.$1
 class Site:
     def __init__(self, c):
         self.c, self.home = c, pathlib.Path(c.home)
-        self.test = c.script(TEST.format(home=c.home, path=local.environment(c.c)["PATH"]), "test")
-        self.repair = c.script(REPAIR.format(home=c.home, dir=c.dir), "repair")
+        path = local.environment(c.c)["PATH"]
+        self.test = c.script(TEST.format(home=c.home, path=path), "test")
+        self.repair = c.script(REPAIR.format(home=c.home, dir=c.dir, path=path), "repair")
         local.write(c.home + "/calls", "")
 
     def configure(self, **settings):
@@ -123,6 +125,26 @@ def test_regular_test_yields(t):
     report = c.run("muster", "whatif", "--from", "@1", "--set", "PriorityType=priority/basic").ok().out
     check("no effect" in report, "a what-if finds a change:\n%s", report)
     c.check_history()
+
+
+@test(sizes="ci full")
+def test_resume_during_repair(t):
+    """A person's resume is refused while the program runs, and the program's own does not skip the test."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterHeartbeat": "1"})
+    s = Site(c)
+    for name in "bad.n1", "gate.repair", "resumes":
+        (s.home / name).touch()
+    s.configure(MusterNodeTest=s.test, MusterNodeRepair=s.repair).ok()
+    wait_until("the repair", 60, lambda: "repair n1 1" in s.calls())
+    job = c.sbatch("--wrap", f"echo job >>{c.home}/calls")
+    c.run("scontrol", "update", "nodename=n1", "state=resume").refused("MusterNodeRepair is running for node n1")
+    (s.home / "gate.repair").unlink()
+    c.wait_ended(job)
+    equal(s.calls(), ["test n1", "repair n1 1", "test n1", "job"], "the calls")
+    # The harness must not take a regular test on an idle node for a leftover.
+    (s.home / "gate.test").touch()
+    s.configure(MusterNodeTestInterval="0:01").ok()
+    wait_until("a regular test", 60, lambda: len(s.calls()) == 5)
 
 
 @test(sizes="ci full", build="plain")

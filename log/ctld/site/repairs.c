@@ -103,8 +103,11 @@ static bool is_in_log(struct ctl *c, struct ctl_program_key key)
 static void start_program(struct ctl *c, const struct mu_repair_settings *settings, const Mu__NodeRow *row,
 			  struct mu_arena *arena)
 {
-	const char *env[] = {mu_arena_printf(arena, "MUSTER_REPAIR_TRY=%u", row->repair->tries),
-			     mu_arena_printf(arena, "MUSTER_REPAIR_REASON=%s", row->repair->origin), NULL};
+	const char *env[] = {
+	    mu_arena_printf(arena, "MUSTER_REPAIR_TRY=%u", row->repair->tries),
+	    mu_arena_printf(arena, "MUSTER_REPAIR_REASON=%s", row->repair->origin),
+	    "SLURM_SCRIPT_CONTEXT=node_repair", /* Its scontrol does not speak for a person. */
+	    NULL};
 	struct ctl_program program = {.key = key_of(row),
 				      .name = "MusterNodeRepair",
 				      .argv = (const char *[]){settings->program, row->name, NULL},
