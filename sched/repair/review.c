@@ -204,19 +204,24 @@ static void review_test(struct review *r, const struct sch_node *n)
 		(void)add_step(r, n, MU_CAUSE(INTERRUPTED), obstacle, "to be tested");
 }
 
-/* Adds a step if a test has ended on N, but its processes have not. */
-static bool finds_stuck_test(struct review *r, const struct sch_node *n)
+/* Whether a test has ended on N, but its processes cannot be expected to. */
+static bool has_stuck_test(const struct review *r, const struct sch_node *n)
 {
 	const struct sch_job *test = n->test.job;
+	int64_t cleanup_sec = sch__conf(r->st)->kill_wait_sec + r->settings.timeout_sec + LATE_REPORT_SEC;
 
-	if (!test || sch__lives(test) || !sch__repair_is_present(n->row) ||
-	    mu_repair_of(n->row)->needs_repair)
+	if (!test || sch__lives(test))
 		return false;
-	if (!n->row->survivors &&
-	    !has_timed_out(r, test->end_usec, r->settings.timeout_sec + LATE_REPORT_SEC))
+	return n->row->survivors || has_timed_out(r, test->end_usec, cleanup_sec);
+}
+
+/* Adds a step if that is news. */
+static bool finds_stuck_test(struct review *r, const struct sch_node *n)
+{
+	if (!has_stuck_test(r, n) || !sch__repair_is_present(n->row) || mu_repair_of(n->row)->needs_repair)
 		return false;
 	record_failure(r, n, MU_CAUSE(STUCK),
-		       mu_arena_printf(r->arena, "test job %u cannot be killed", test->id));
+		       mu_arena_printf(r->arena, "test job %u cannot be killed", n->test.job->id));
 	return true;
 }
 
@@ -238,6 +243,14 @@ static bool needs_repair(const Mu__NodeRow *row)
 	if (record->needs_repair || record->tests >= TESTS_MAX)
 		return true;
 	return sch__drained_for(row) && sch__repair_condition(row);
+}
+
+static bool may_start_repair(const struct review *r, const struct sch_node *n)
+{
+	if (n->test.job && !has_stuck_test(r, n))
+		return false;
+	return (n->row->repair->is_counted || r->counted < r->limit) &&
+	       r->repairing < SCH_REPAIR_PROGRAMS_MAX;
 }
 
 static void start_repair(struct review *r, const struct sch_node *n, uint32_t number)
@@ -271,7 +284,7 @@ static void repair_or_give_up(struct review *r, const struct sch_node *n)
 		give_up(r, n,
 			mu_arena_printf(r->arena, "%u repairs have not helped (last: %s)", tries,
 					record->detail));
-	} else if ((record->is_counted || r->counted < r->limit) && r->repairing < SCH_REPAIR_PROGRAMS_MAX) {
+	} else if (may_start_repair(r, n)) {
 		start_repair(r, n, tries + 1);
 	}
 }

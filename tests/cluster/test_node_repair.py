@@ -147,6 +147,20 @@ def test_resume_during_repair(t):
     wait_until("a regular test", 60, lambda: len(s.calls()) == 5)
 
 
+@test(sizes="ci full")
+def test_repair_waits_for_killed_test(t):
+    """A test that ignores SIGTERM at its time limit is gone when the repair begins."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterHeartbeat": "1", "KillWait": "15"})
+    s = Site(c)
+    (s.home / "gate.test").touch()
+    repair = c.script(f'#!/bin/sh\nPATH={local.environment(c.c)["PATH"]}\n'
+                      f'echo "repair beside [$(squeue -h -o %T 2>&1)]" >>{c.home}/calls\nrm {c.home}/gate.test\n', "repair")
+    s.configure(MusterNodeTest=s.test, MusterNodeRepair=repair, MusterNodeTimeout="0:05").ok()
+    wait_until("the repair", 60, lambda: len(s.calls()) > 1)
+    equal(s.calls()[:2], ["test n1", "repair beside []"], "the calls")
+    s.wait_phase("n1", "InService")
+
+
 @test(sizes="ci full", build="plain")
 def test_repair_by_reboot(t):
     """With MusterNodeRepair=reboot, a node that fails its test is rebooted, and gets jobs once it has passed."""
