@@ -23,5 +23,9 @@ int conf__check_repair(struct conf *c)
 				  settings.program);
 	if (settings.reboots && !*mu_conf_RebootProgram(c->config))
 		return conf__fail(c, MU_EINVAL, "MusterNodeRepair=reboot: set RebootProgram too");
+	if (!settings.timeout_sec)
+		return conf__fail(c, MU_EINVAL,
+				  "MusterNodeTimeout=0: give the time that a test or a repair may take, "
+				  "such as 00:30:00");
 	return 0;
 }

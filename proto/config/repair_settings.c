@@ -46,6 +46,6 @@ struct mu_repair_settings mu_repair_settings(const Mu__Config *config)
 	    .test_nodes = number(config, MU_KEY_MusterNodeTestNodes),
 	    .percent = number(config, MU_KEY_MusterNodeRepairPercent),
 	    .interval_sec = MU_MAX(interval_sec, 0),
-	    .timeout_sec = timeout_sec > 0 ? timeout_sec : LONGEST_SEC,
+	    .timeout_sec = timeout_sec < 0 ? LONGEST_SEC : timeout_sec,
 	};
 }

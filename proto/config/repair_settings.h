@@ -11,7 +11,7 @@ struct mu_repair_settings {
 	bool reboots;
 	uint32_t test_nodes, percent;
 	int64_t interval_sec; /* 0: no regular tests */
-	int64_t timeout_sec;  /* at least 1 */
+	int64_t timeout_sec;  /* a configuration with 0 is refused */
 };
 
 struct mu_repair_settings mu_repair_settings(const Mu__Config *config);

@@ -210,6 +210,7 @@ def test_broken_programs(t):
     s.configure(MusterNodeTest="test.sh").refused("MusterNodeTest=test.sh", "absolute path")
     s.configure(MusterNodeTest="/opt/v=2/test.sh").refused("MusterNodeTest=/opt/v=2/test.sh", "equals sign")
     s.configure(MusterNodeTest=None, MusterNodeRepair="reboot").refused("RebootProgram")
+    s.configure(MusterNodeRepair=None, MusterNodeTimeout=0).refused("MusterNodeTimeout=0", "such as 00:30:00")
     s.configure(MusterNodeTest=c.home + "/later", MusterNodeRepair=s.repair, MusterNodeTimeout="0:03").ok()
     s.wait_doctor("missing or not executable")
     equal(s.reason("n1"), "", "the reason of a node whose regular test is missing")
