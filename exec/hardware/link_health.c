@@ -65,13 +65,12 @@ static void expire_events(struct exe_link_health *h, const struct exe_link_polic
 	}
 }
 
-/* By how much a counter has risen. One that was reset, or has stopped at its highest value, shows no trend. */
-static int64_t take_count(struct exe_link_count *count, const struct exe_counter_rule *rule, int64_t value)
+/* By how much a counter has risen. One that was reset, or stays at its highest value, has not. */
+static int64_t take_count(struct exe_link_count *count, int64_t value)
 {
 	if (value == EXE_LINK_UNREADABLE)
 		return 0;
-	bool is_saturated = value == rule->highest || value == UINT32_MAX || value == INT64_MAX;
-	int64_t rise = count->is_known && !is_saturated && value > count->value ? value - count->value : 0;
+	int64_t rise = count->is_known && value > count->value ? value - count->value : 0;
 
 	count->is_known = true;
 	count->value = value;
@@ -90,7 +89,7 @@ static void count_downs(struct exe_link_health *h, const struct exe_link_reading
 	for (size_t i = 0; i < EXE_LINK_COUNTERS; i++) {
 		if (exe_counter_rules[i].condition != MU_FABRIC_PORT_FLAPPING)
 			continue;
-		int64_t rise = take_count(&h->count[i], &exe_counter_rules[i], r->counter[i]);
+		int64_t rise = take_count(&h->count[i], r->counter[i]);
 
 		if (h->has_been_active)
 			h->count[i].sum += rise;
@@ -122,7 +121,7 @@ static void count_errors(struct exe_link_health *h, const struct exe_link_readin
 
 		if (rule->condition == MU_FABRIC_PORT_FLAPPING)
 			continue;
-		int64_t rise = take_count(count, rule, r->counter[i]);
+		int64_t rise = take_count(count, r->counter[i]);
 
 		if (!rise || !is_steady)
 			continue;

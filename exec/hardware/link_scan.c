@@ -13,9 +13,8 @@
 enum { TEXT_BYTES = 2048, DIR_BYTES = 160, LANES_MAX = 32, RATE_MAX = 1000000, PORT_MAX = 255 };
 
 const struct exe_counter_rule exe_counter_rules[EXE_LINK_COUNTERS] = {
-#define EXE_LINK_COUNTER(NAME, place, file, key, bits, limit, window_sec, condition)           \
-	{EXE_PLACE_##place, file,	   key, (int64_t)((UINT64_C(1) << (bits)) - 1), limit, \
-	 window_sec,	    MU_##condition},
+#define EXE_LINK_COUNTER(NAME, place, file, key, limit, window_sec, condition) \
+	{EXE_PLACE_##place, file, key, limit, window_sec, MU_##condition},
 #include "exec/hardware/link_counters.def"
 #undef EXE_LINK_COUNTER
 };

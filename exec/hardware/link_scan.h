@@ -30,7 +30,7 @@ enum exe_link_counter {
 struct exe_counter_rule {
 	enum { EXE_PLACE_PORT, EXE_PLACE_NET, EXE_PLACE_PCIE } place;
 	const char *file, *key;
-	int64_t highest, limit, window_sec;
+	int64_t limit, window_sec;
 	enum mu_condition condition;
 };
 

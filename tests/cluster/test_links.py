@@ -188,7 +188,7 @@ def test_healthy_links_log_nothing(t):
     put(c, "n1", "mlx5_1/ports/2/state", "1: DOWN")  # never cabled
     log = pathlib.Path(c.dir, "log/n1.log")
     before = registrations(c), log.read_text()
-    for count in 10, 65535, 0:
+    for count in 10, 100, 0:
         for name in "symbol_error", "port_rcv_errors":
             put(c, "n1", PORT + "counters/" + name, str(count))
         put(c, "n1", PORT + "counters/port_xmit_wait", str(count * 1000))

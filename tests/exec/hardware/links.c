@@ -187,7 +187,6 @@ Test(links, idle_gpu_saves_power)
 Test(links, counters)
 {
 	PLAY({PORT "counters/symbol_error", "1120", 5, ""}, {PORT "counters/symbol_error", "1240", 3600, ""},
-	     {PORT "counters/symbol_error", "0", 5, ""}, {PORT "counters/symbol_error", "65535", 5, ""},
 	     {PORT "counters/symbol_error", "0", 5, ""},
 	     {PORT "counters/symbol_error", "1", 5,
 	      "drain mlx5_0/1: the port has link errors (symbol_error rose by 121)"},
@@ -199,6 +198,30 @@ Test(links, counters)
 	      "report mlx5_0: the PCIe link has many corrected errors (aer_dev_correctable rose by 9)"},
 	     {ADAPTER "device/aer_dev_fatal", "Surprise Down Error 1\nTOTAL_ERR_FATAL 1", 5,
 	      "drain mlx5_0: the PCIe link had a fatal error (aer_dev_fatal rose by 1)"});
+}
+
+Test(links, rise_to_the_maximum_counts_once)
+{
+	put(PORT "counters/excessive_buffer_overrun_errors", "0");
+	PLAY({PORT "counters/local_link_integrity_errors", "15", 5,
+	      "drain mlx5_0/1: the port has link errors (local_link_integrity_errors rose by 15)"},
+	     {NULL, NULL, 600, ""},
+	     {PORT "counters/excessive_buffer_overrun_errors", "15", 5,
+	      "drain mlx5_0/1: the port has link errors (excessive_buffer_overrun_errors rose by 15)"},
+	     {NULL, NULL, 600, ""},
+	     {PORT "counters/symbol_error", "65535", 5,
+	      "drain mlx5_0/1: the port has link errors (symbol_error rose by 64535)"},
+	     {NULL, NULL, 600, ""},
+	     {PORT "counters/port_rcv_errors", "65535", 5,
+	      "hold mlx5_0/1: the port has many errors (port_rcv_errors rose by 65535)"},
+	     {NULL, NULL, 600, ""}, {PORT "counters/link_downed", "255", 5, "drain mlx5_0/1: the port flaps"},
+	     {NULL, NULL, 600, ""}, {NULL, NULL, 86400, ""});
+}
+
+Test(links, maximum_at_the_start_is_no_rise)
+{
+	put(PORT "counters/symbol_error", "65535");
+	PLAY({NULL, NULL, 5, ""}, {PORT "counters/symbol_error", "0", 5, ""});
 }
 
 Test(links, missing_files)
