@@ -192,7 +192,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 		json_text(j, "name", n->condition[i]->name);
 		json_text(j, "device", n->condition[i]->device);
 		json_text(j, "detail", n->condition[i]->detail);
-		json_text(j, "effect", mu_condition_effect(n->condition[i]));
+		json_text(j, "effect", mu_condition_effect(n, n->condition[i]));
 		json_number(j, "time", n->condition[i]->since_usec / 1000000);
 		json_object_end(j);
 	}

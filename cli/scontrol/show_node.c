@@ -232,7 +232,7 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 		const Mu__NodeCondition *c = n->condition[i];
 
 		line(&r);
-		mu_buf_printf(o, "Condition=%s Effect=%s Since=%s Detail=%s", c->name, mu_condition_effect(c),
+		mu_buf_printf(o, "Condition=%s Effect=%s Since=%s Detail=%s", c->name, mu_condition_effect(n, c),
 			      date_of(a, c->since_usec, "Unknown"), mu_condition_text(c, a));
 	}
 	node_repair(&r, n, a);

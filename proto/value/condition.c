@@ -58,9 +58,14 @@ enum mu_condition mu_conditions_gravest(uint64_t set)
 	return condition;
 }
 
-const char *mu_condition_effect(const Mu__NodeCondition *condition)
+const char *mu_condition_effect(const Mu__NodeRow *node, const Mu__NodeCondition *condition)
 {
-	if (condition->drains)
+	bool is_common = node->fabric_outage || node->gpu_fault_is_common;
+
+	/* The fault of a GPU takes the place of a link's, so an outage of the fabric does not shield it. */
+	if (condition->kind == MU__CONDITION_KIND__CONDITION_GPU)
+		is_common = node->gpu_fault_is_common && !node->fault_is_of_link;
+	if (condition->drains && !is_common)
 		return "drain";
 	return condition->holds ? "hold" : "report";
 }

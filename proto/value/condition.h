@@ -50,8 +50,8 @@ enum mu_condition mu_conditions_gravest(uint64_t set);
 /* "not ready" */
 const char *mu_device_state_text(enum mu_device_state state);
 
-/* "report", "hold" or "drain" */
-const char *mu_condition_effect(const Mu__NodeCondition *condition);
+/* "report", "hold" or "drain". A fault that NODE shares with many others only holds it. */
+const char *mu_condition_effect(const Mu__NodeRow *node, const Mu__NodeCondition *condition);
 
 /* Whether a condition of a link keeps jobs off NODE, which is a packed row. */
 bool mu_node_has_link_fault(const Mu__NodeRow *node);

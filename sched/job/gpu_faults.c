@@ -60,14 +60,14 @@ static void note_link_fault(struct sch_ev *ev, struct sch_node *n, bool was_last
 	/* Unless a GPU has a condition too, the wait is about the links, and also has the remedy. */
 	bool has_own_wait = n->row->gpu_wait && !sch__condition_of(n->row, MU__CONDITION_KIND__CONDITION_GPU);
 
-	sch__link_fault_set(ev, n, has_own_wait ? n->row->gpu_wait : mu_condition_text(lasting, ev->arena));
+	sch__link_fault_set(ev, n, lasting->name,
+			    has_own_wait ? n->row->gpu_wait : mu_condition_text(lasting, ev->arena));
 }
 
 /* The condition may be over when its fault drains the node. */
 static void name_fault(Mu__NodeRow *row)
 {
-	const Mu__NodeCondition *cause =
-	    row->fault_is_of_link ? sch__lasting_link_condition(row) : sch__lasting_condition(row);
+	const Mu__NodeCondition *cause = sch__lasting_condition(row);
 
 	if (row->gpu_fault && !row->fault_condition && cause)
 		sch__replace(&row->fault_condition, cause->name);

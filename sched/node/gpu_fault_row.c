@@ -29,13 +29,18 @@ void sch__gpu_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault
 	sch__gpu_review_at(ev->st, ev->now);
 }
 
-void sch__link_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault)
+void sch__link_fault_set(struct sch_ev *ev, struct sch_node *n, const char *condition, const char *fault)
 {
-	if (n->row->gpu_fault)
+	if (!n->row->gpu_fault) {
+		sch__gpu_fault_set(ev, n, fault, 0, 0);
+		SCH_SET(n->row, fault_is_of_link, true);
+		SCH_SET(n->row, gpu_runs_judged, true); /* A link ends no run. */
+	}
+	if (!n->row->fault_is_of_link)
 		return;
-	sch__gpu_fault_set(ev, n, fault, 0, 0);
-	SCH_SET(n->row, fault_is_of_link, true);
-	SCH_SET(n->row, gpu_runs_judged, true); /* A link ends no run. */
+	/* An outage or MusterDrainPercent can put off the drain until the links have another condition. */
+	sch__replace(&n->row->gpu_fault, fault);
+	sch__replace(&n->row->fault_condition, condition);
 }
 
 void sch__gpu_fault_clear(struct sch_ev *ev, struct sch_node *n)

@@ -7,8 +7,8 @@
 /* N has reported FAULT, the reason for a drain. It arose under JOB of the user UID, or under none if JOB is 0.
  * The text, time and job of an earlier one stay. */
 void sch__gpu_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault, uint32_t job, uint32_t uid);
-/* The fault of a GPU replaces that of a link, but not the reverse. */
-void sch__link_fault_set(struct sch_ev *ev, struct sch_node *n, const char *fault);
+/* The fault of a GPU replaces that of a link, but not the reverse. Of an earlier fault of a link, only the time stays. */
+void sch__link_fault_set(struct sch_ev *ev, struct sch_node *n, const char *condition, const char *fault);
 void sch__gpu_fault_clear(struct sch_ev *ev, struct sch_node *n);
 
 /* Asks for a review at the first whole second from USEC on. */

@@ -134,6 +134,9 @@ def test_switch_flaps(t):
         put(c, node, PORT + "counters/link_downed", "5")
     for node in "n1", "n2":
         drained(c, node, "outage at switch leaf1: mlx5_0/1: the port flaps")
+        wait_conditions(c, node, ("PORT_FLAPPING", "mlx5_0/1", "hold"))
+    wait_conditions(c, "n6", ("PORT_FLAPPING", "mlx5_0/1", "drain"))
+    check("Condition=PORT_FLAPPING Effect=hold" in c.run("scontrol", "show", "node", "n1").ok().out, "the outage does not only hold n1")
     wait_until("the switch in muster doctor", 60, lambda: "2 of them at switch leaf1" in c.run("muster", "doctor").out)
     wait_until("the end of the conditions", 150, lambda: not any(conditions(c, node) for node in ("n1", "n2", "n6")), 2)
     equal([shown(c, node)["state"] for node in ("n1", "n2", "n6")], [["ALLOCATED"], ["ALLOCATED"], ["IDLE", "DRAIN"]], "the nodes")
