@@ -10,6 +10,7 @@
 #include "cli/history/suspects.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
+#include "proto/value/condition.h"
 #include "proto/value/handover.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
@@ -276,9 +277,13 @@ const char *doctor_describe_state(struct doctor *d, const Mu__NodeRow *node)
 }
 
 /* Nodes fail in any large cluster, so that is a warning; an invalid or refused node is set up wrongly. */
-static void report_state(struct doctor *d, const char *names, const char *state, const Mu__NodeRow *first)
+static void report_state(struct doctor *d, const char *names, const char *state, const Mu__NodeRow *first,
+			 bool has_link_fault)
 {
 	bool invalid = first->refusal || (first->flags & NODE_FLAG_INVALID_REG);
+	const char *caution = has_link_fault ? " (a link is still faulty, and a resume accepts it as it is: "
+					       "a port that is down then counts as uncabled)"
+					     : "";
 
 	(invalid ? report_fault : report_warning)(&d->report, CHECK_NODES, "%s: %s", names, state);
 	if (invalid || first->base_state == NODE_UNKNOWN || (first->flags & NODE_FLAG_NO_RESPOND))
@@ -289,8 +294,8 @@ static void report_state(struct doctor *d, const char *names, const char *state,
 	else if (mu_repair_of(first)->phase == MU_PHASE(GIVEN_UP))
 		report_fix(
 		    &d->report,
-		    "when it is mended, have it tested again: scontrol update NodeName=%s State=RESUME",
-		    names);
+		    "when it is mended%s, have it tested again: scontrol update NodeName=%s State=RESUME",
+		    caution, names);
 	else if (mu_repair_hold(first) && (first->gpu_hold_bytes || first->drained_for))
 		report_fix(&d->report,
 			   "no resume is needed: they return to service when they are healthy and tested");
@@ -301,8 +306,8 @@ static void report_state(struct doctor *d, const char *names, const char *state,
 	else if (first->resting)
 		report_fix(&d->report, "no resume is needed: the drain ends by itself");
 	else
-		report_fix(&d->report, "when the cause is gone: scontrol update NodeName=%s State=RESUME",
-			   names);
+		report_fix(&d->report, "when the cause is gone%s: scontrol update NodeName=%s State=RESUME",
+			   caution, names);
 }
 
 /* Reports the first groups of nodes that share a state and reason. Returns the number of nodes in later groups. */
@@ -317,6 +322,7 @@ static size_t report_groups(struct doctor *d)
 	for (size_t i = 0; i < d->nodes; i++) {
 		const char *shared = label[i];
 		size_t count = 0;
+		bool has_link_fault = false;
 
 		omitted += shared && groups == GROUPS_SHOWN;
 		if (!shared || groups == GROUPS_SHOWN)
@@ -324,10 +330,11 @@ static size_t report_groups(struct doctor *d)
 		for (size_t k = i; k < d->nodes; k++) {
 			if (label[k] && strcmp(label[k], shared) == 0) {
 				name[count++] = d->node[k]->name;
+				has_link_fault = has_link_fault || mu_node_has_link_fault(d->node[k]);
 				label[k] = NULL;
 			}
 		}
-		report_state(d, doctor_fold_names(d, name, count), shared, d->node[i]);
+		report_state(d, doctor_fold_names(d, name, count), shared, d->node[i], has_link_fault);
 		groups++;
 	}
 	return omitted;

@@ -229,6 +229,23 @@ def test_broken_programs(t):
 
 
 @test(sizes="ci full", seconds=180)
+def test_advice_for_dead_port(t):
+    """As long as the port of a node that is out is down, muster doctor says what a resume would make of it."""
+    c = t.cluster(controllers=1, nodes=1, gpus=0, infiniband=1, settings={"MusterHeartbeat": "1"})
+    s = Site(c)
+    (s.home / "bad.n1").touch()
+    s.configure(MusterNodeTest=s.test).ok()
+    s.wait_phase("n1", "GivenUp")
+    s.wait_doctor("a resume accepts a port that is still down as uncabled")
+    s.wait_doctor("when it is mended, have it tested again")
+    set_port(c, "n1", "1: DOWN")
+    s.wait_doctor("counts as uncabled), have it tested again")
+    s.configure(MusterNodeTest=None).ok()
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=cable").ok()
+    s.wait_doctor("counts as uncabled): scontrol update")
+
+
+@test(sizes="ci full", seconds=180)
 def test_shipped_node_test(t):
     """The shipped script fails the node whose bandwidth is below that of its peers. Its programs are stand-ins."""
     c = cluster(t, nvml=2, nodes=4, settings={"MusterHeartbeat": "1"})
