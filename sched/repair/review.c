@@ -433,6 +433,11 @@ static void review_node(struct review *r, const struct sch_node *n)
 
 /* ---- regular tests ---- */
 
+static bool has_regular_tests(const struct mu_repair_settings *settings)
+{
+	return settings->test && settings->interval_sec;
+}
+
 static bool is_due(const struct review *r, const struct sch_node *n)
 {
 	const Mu__NodeRepair *record = mu_repair_of(n->row);
@@ -464,7 +469,7 @@ static bool may_check_more(const struct review *r)
 
 static void start_regular_tests(struct review *r)
 {
-	if (!r->settings.test || !r->settings.interval_sec || !may_check_more(r))
+	if (!has_regular_tests(&r->settings) || !may_check_more(r))
 		return;
 	const struct sch_node **due =
 	    mu_arena_reserve(r->arena, (r->st->node_count + 1) * sizeof(struct sch_node *));
@@ -528,7 +533,7 @@ struct sch_repair_status sch_repair_status(const struct sch_state *st)
 		if (record->phase == MU_PHASE(GIVEN_UP)) {
 			status.given_up.count++;
 			status.given_up.node = row;
-		} else if (record->cause == MU_CAUSE(UNRUNNABLE) && settings.test) {
+		} else if (record->cause == MU_CAUSE(UNRUNNABLE) && has_regular_tests(&settings)) {
 			status.unrunnable.count++;
 			status.unrunnable.node = row;
 		} else if (record->phase == MU_PHASE(WAITING) && !record->is_counted && needs_repair(row)) {

@@ -214,6 +214,9 @@ def test_broken_programs(t):
     s.configure(MusterNodeTest=c.home + "/later", MusterNodeRepair=s.repair, MusterNodeTimeout="0:03").ok()
     s.wait_doctor("missing or not executable")
     equal(s.reason("n1"), "", "the reason of a node whose regular test is missing")
+    s.configure(MusterNodeTestInterval=0).ok()
+    wait_until("the end of the warning", 30, lambda: "in service untested" not in c.run("muster", "doctor").out, 0.5)
+    s.configure(MusterNodeTestInterval=None).ok()
     for name in "gate.test", "gate.repair":
         (s.home / name).touch()
     shutil.copy(s.test, c.home + "/later")
