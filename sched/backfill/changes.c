@@ -66,7 +66,8 @@ static bool was_resting(const struct sch_cycle *c, const struct sch_job *job)
 
 bool sch__rests(const struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request)
 {
-	if (!job->plan_start_usec || sch__is_due(c, job->plan_start_usec) || job->plan_claim || !can_rest(job))
+	if (!job->plan_start_usec || sch__is_due(c, job->plan_start_usec) || job->plan_claim ||
+	    !can_rest(job))
 		return false;
 	/* With these, it matters who else is on a node, or in its block. */
 	if (request->need.careful || request->need.share_full > 1)

@@ -1,7 +1,6 @@
 /* sched/backfill/limit_guard.c: see limit_guard.h. */
 #include "sched/backfill/limit_guard.h"
 
-#include "proto/config/keys.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/memo.h"
 #include "sched/state/het_lookup.h"
@@ -29,13 +28,6 @@ void sch__limit_guard_done(struct sch_cycle *c)
 }
 
 /* ---- jobs that wait for a limit ---- */
-
-bool sch__has_limit_stop(const struct sch_state *st)
-{
-	const Mu__Config *config = sch__conf(st);
-
-	return mu_conf_SchedulerParameters_assoc_limit_stop(config);
-}
 
 static bool has_waited_for_window(const struct sch_state *st, const struct sch_job *job)
 {
@@ -65,7 +57,7 @@ bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *jo
 	struct sch_headroom now[SCH_JOB_LIMITS_MAX];
 	struct sch_limit_needs needs;
 
-	if (!sch__has_limit_stop(st))
+	if (!st->config.assoc_limit_stop)
 		return false;
 	sch__limit_needs(st, job, part, NULL, &needs);
 	size_t count = sch__limit_headroom(st, job, part, extra, now, SCH_JOB_LIMITS_MAX);
@@ -175,7 +167,6 @@ static void find_waiters(struct sch_cycle *c, struct sch_queue *q)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map known = {0}; /* never iterated */
 	uint64_t end_key = q->tier > c->at.tier ? UINT64_MAX : c->at.key, key = 0, looks = 0;
-	bool protects_at_once = sch__has_limit_stop(c->st);
 	struct mu_map_walk walk;
 
 	if (!sch__queue_is_open(q) || q->tier < c->at.tier || q->unexamined_key >= end_key)
@@ -183,7 +174,7 @@ static void find_waiters(struct sch_cycle *c, struct sch_queue *q)
 	mu_map_walk_from_u64(&walk, &q->part->queue, q->unexamined_key);
 	q->unexamined_key = end_key;
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key)) && key < end_key; looks++) {
-		if (!protects_at_once && !has_waited_for_window(c->st, job))
+		if (!c->st->config.assoc_limit_stop && !has_waited_for_window(c->st, job))
 			continue;
 		const uint64_t kind[] = {job->assoc, (uintptr_t)job->qos, job->shape->id,
 					 (uintptr_t)sch__rare(job)->licenses};

@@ -16,7 +16,6 @@
 #include "sched/backfill/cycle.h"
 #include "sched/backfill/limit_line.h"
 
-bool sch__has_limit_stop(const struct sch_state *st);
 /* Whether assoc_limit_stop is set, and JOB, which is pending for REASON, waits for a limit of an association that it can
  * meet once other jobs end. EXTRA may be NULL. */
 bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *job,

@@ -2,6 +2,7 @@
 #include "sched/backfill/limit_line.h"
 
 #include "proto/base/map_walk.h"
+#include "sched/backfill/table.h"
 #include "sched/state/demand.h"
 #include "sched/state/queue.h"
 #include "sched/state/tally.h"
@@ -176,22 +177,46 @@ void sch__limit_line_done(struct sch_limit_line *limits)
 	mu_map_clear(&limits->groups);
 }
 
+/* The groups of all running jobs with one owner, account, QOS and QOS of the partition. */
+struct run_groups {
+	bool is_known;
+	uint32_t count;
+	struct group **group;
+};
+
+static const struct run_groups *groups_of_run(struct sch_limit_line *limits, struct sch_table *known,
+					      const struct sch_job *job)
+{
+	const uint64_t key[] = {job->assoc, (uintptr_t)job->qos, (uintptr_t)job->run->part_qos,
+				(uintptr_t)job->who->user, (uintptr_t)job->account};
+	struct run_groups *groups =
+	    sch__table_record(known, limits->arena, key, sizeof key / sizeof *key, sizeof(*groups));
+	struct sch_spot spots[SCH_SPOTS];
+
+	if (groups->is_known)
+		return groups;
+	groups->is_known = true;
+	groups->count = limited_spots(spots, sch__run_spots(limits->st, job, spots));
+	groups->group = mu_arena_reserve(limits->arena, groups->count * sizeof(void *));
+	for (uint32_t i = 0; i < groups->count; i++)
+		groups->group[i] = group_of(limits, spots[i].tally);
+	return groups;
+}
+
 /* Gives each group its running jobs, the last to end first. */
 static void sort_out_running(struct sch_limit_line *limits)
 {
+	struct sch_table known = {0};
 	struct mu_map_walk walk;
 	uint64_t end = 0;
 
 	mu_map_walk_from_u64(&walk, &limits->st->running, 0);
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &end));) {
-		struct sch_spot spots[SCH_SPOTS];
-		uint32_t count = limited_spots(spots, sch__run_spots(limits->st, job, spots));
+		const struct run_groups *groups = groups_of_run(limits, &known, job);
 
-		for (uint32_t i = 0; i < count; i++) {
-			struct group *group = group_of(limits, spots[i].tally);
-
-			push(limits, &group->running, NULL, job);
-			group->running_count++;
+		for (uint32_t i = 0; i < groups->count; i++) {
+			push(limits, &groups->group[i]->running, NULL, job);
+			groups->group[i]->running_count++;
 		}
 	}
 	*limits->steps += limits->st->running.count / RUNNING_PER_STEP;

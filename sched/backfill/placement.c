@@ -506,7 +506,8 @@ static bool passes_quick_test(struct sch_cycle *c, const struct sch_scope *scope
 	if (!has_plain_scope(c, scope, p->job))
 		return true;
 	/* The totals count the plans ahead and all reservations against the job, for its whole length. */
-	bool totals_hold = c->st->config.backfill && !scope->rights.goes_first && !p->resv && !sch__is_due(c, planned);
+	bool totals_hold =
+	    c->st->config.backfill && !scope->rights.goes_first && !p->resv && !sch__is_due(c, planned);
 	struct sch_queue *q = sch__queue_of(c, request->need.part);
 
 	if (!sch__free_nodes(c, q, &request->least))

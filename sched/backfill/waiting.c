@@ -178,6 +178,6 @@ void sch__recall_slices(struct sch_cycle *c)
 	recall_blocked(c);
 	sch__plan_bounds_catch_up(c);
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
-		if (sch__queue_is_open(q) && c->st->config.backfill && sch__has_limit_stop(c->st))
+		if (sch__queue_is_open(q) && c->st->config.backfill && c->st->config.assoc_limit_stop)
 			recall_passed(c, q);
 }

@@ -124,6 +124,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	for (size_t i = 0; i < sizeof(index) / sizeof(index[0]); i++)
 		mu_map_clear(index[i]);
 	mu_map_clear(&st->living);
+	mu_map_clear(&st->licensed);
 	mu_map_clear(&st->idle_gpus);
 	mu_map_clear(&st->ending);
 	mu_map_clear(&st->services);

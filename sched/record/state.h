@@ -46,6 +46,7 @@ struct sch_config_rec {
 	uint32_t bf_max_job, bf_max_user, bf_max_part,
 	    bf_max_array; /* SchedulerParameters; 0: no bound of its own */
 	uint32_t bf_min_priority, bf_part_reserve; /* bf_min_prio_reserve, bf_job_part_count_reserve */
+	bool assoc_limit_stop;
 	int64_t bf_window_usec, bf_resolution_usec, switch_wait_sec;
 	enum { SCH_BY_NOTHING, SCH_BY_PARTITION, SCH_BY_QOS } preempt_by; /* PreemptType */
 	uint32_t preempt_mode;						  /* enum sch_preempt_how */
@@ -130,6 +131,7 @@ struct sch_state {
 	struct mu_map begins;	/* be64 eligible, be32 id: jobs that wait for their begin time */
 	struct mu_map due;	/* be64 moment, be32 id: limit backstops, deadlines */
 	struct mu_map running;	/* be64 end as plans count it, be32 id */
+	struct mu_map licensed; /* those of them that have licenses, likewise */
 	struct mu_map children; /* open dependencies: see sched/state/depend_index.h */
 	struct mu_map errands;	/* node's name, 0, be32 id: jobs for which it is to do something */
 	struct mu_map plans;	/* by id: waiting jobs with a planned start */

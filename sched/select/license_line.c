@@ -90,7 +90,7 @@ void sch__line_load_licenses(struct sch_line *line)
 
 	if (!st->lics.count)
 		return;
-	mu_map_walk_from_u64(&walk, &st->running, 0);
+	mu_map_walk_from_u64(&walk, &st->licensed, 0);
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key));)
 		sch__line_lic(line, job, 0, MU_MAX((int64_t)key, line->now_usec + 1), NULL);
 	mu_map_walk_from_u64(&walk, &st->ending, 0);
@@ -173,7 +173,8 @@ static int64_t kept_for_resuming(const struct span *span, const struct sch_licen
 	return kept;
 }
 
-/* The most that is taken at any moment of the span. What suspended jobs have is never given back. */
+/* The most that is taken at any moment of the span, or the first use in it that leaves too little for ASK. What suspended jobs have
+ * is never given back. */
 static uint64_t peak_use(void *arg, const struct sch_lic_ask *ask)
 {
 	const struct span *span = arg;
@@ -192,6 +193,8 @@ static uint64_t peak_use(void *arg, const struct sch_lic_ask *ask)
 	for (; i < profile->count && profile->v[i].at_usec < span->until_usec; i++) {
 		const struct change *change = &profile->v[i];
 
+		if (change->at_usec > span->from_usec && peak + ask->count > profile->license->total)
+			break;
 		if (!counts(span->view, change->holder) ||
 		    (has_keepers && keeps_licenses(change->holder->job, span->view, span->from_usec)))
 			continue;

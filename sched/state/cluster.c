@@ -334,6 +334,7 @@ static void scheduler_derive(struct sch_config_rec *r, const Mu__Config *c)
 	r->bf_max_array = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_array_resv(c);
 	r->bf_min_priority = (uint32_t)MU_MIN(mu_conf_SchedulerParameters_bf_min_prio_reserve(c), (int64_t)UINT32_MAX);
 	r->bf_part_reserve = (uint32_t)mu_conf_SchedulerParameters_bf_job_part_count_reserve(c);
+	r->assoc_limit_stop = mu_conf_SchedulerParameters_assoc_limit_stop(c);
 	r->bf_window_usec = mu_conf_SchedulerParameters_bf_window(c) * 60 * SCH_USEC;
 	r->bf_resolution_usec = mu_conf_SchedulerParameters_bf_resolution(c) * SCH_USEC;
 	r->switch_wait_sec = mu_conf_SchedulerParameters_max_switch_wait(c);

@@ -212,9 +212,9 @@ static uint32_t kept(const struct sch_state *st, const struct sch_lic_ask *ask, 
 		size_t len = 0;
 		if (!has || !sch__resv_bars(r, in, st->cluster->now_usec, from, until))
 			continue;
-		for (const struct sch_job *j = r->jobs ? mu_map_seek(&st->running, NULL, 0, 0, &key, &len)
+		for (const struct sch_job *j = r->jobs ? mu_map_seek(&st->licensed, NULL, 0, 0, &key, &len)
 						       : NULL;
-		     j; j = mu_map_seek(&st->running, key, len, 1, &key, &len))
+		     j; j = mu_map_seek(&st->licensed, key, len, 1, &key, &len))
 			if (sch__rare(j)->resv && sch__same(sch__rare(j)->resv->text, r->row->name))
 				used += sch__lic_of(j, ask);
 		sum += has > used ? has - used : 0;

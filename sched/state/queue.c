@@ -256,6 +256,7 @@ void sch__due_clear(struct sch_state *st, struct sch_job *j)
 		sch__exempt_out(st, j);
 		sch__pair_key(key, sch__line_end_usec(j), j->id);
 		mu_map_del(&st->running, key, sizeof(key));
+		mu_map_del(&st->licensed, key, sizeof(key));
 	}
 }
 
@@ -285,6 +286,8 @@ void sch__due_set(struct sch_state *st, struct sch_job *j)
 		sch__timeline_cache_mark(st, &j->rec);
 		sch__pair_key(key, sch__line_end_usec(j), j->id);
 		mu_map_put(&st->running, key, sizeof(key), j);
+		if (sch__rare(j)->licenses)
+			mu_map_put(&st->licensed, key, sizeof(key), j);
 	}
 }
 

@@ -8,8 +8,11 @@
 /* The indexes of the switches that have LEAF below them, or are LEAF. Returns their number. */
 static size_t find_ancestors(const struct sch_topology *t, uint32_t leaf, struct mu_buf *ret_indexes)
 {
-	for (uint32_t i = 0; i < t->switch_count; i++)
-		if (mu_bits_test(&t->switches[i].leaves, leaf))
+	uint32_t own = leaf - 1;
+
+	mu_buf_add(ret_indexes, &own, sizeof(own));
+	for (uint32_t i = 0; t->switches[own].below && i < t->switch_count; i++)
+		if (t->switches[i].level && mu_bits_test(&t->switches[i].leaves, leaf))
 			mu_buf_add(ret_indexes, &i, sizeof(i));
 	return ret_indexes->len / sizeof(uint32_t);
 }
