@@ -187,7 +187,7 @@ static const Mu__Obstacle *cause_of(const Mu__WaitRow *w)
 {
 	static const Mu__Obstacle none = MU__OBSTACLE__INIT;
 
-	if (w->later_obstacle)
+	if (w->later_obstacle) /* Only controllers of 0.7.0 send it. */
 		return w->later_obstacle;
 	for (size_t i = 0; i < w->n_obstacle; i++)
 		if (w->obstacle[i]->is_main)
@@ -241,8 +241,6 @@ void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_bu
 		mu_buf_printf(out, "With QOS %s: ", o->qos);
 	if (o->gpu_type)
 		mu_buf_printf(out, "It accepts GPUs of any type. With %s GPUs: ", o->gpu_type);
-	if (o == w->later_obstacle)
-		mu_buf_str(out, "When its other obstacles end, it runs into a reservation. ");
 	print_sentence(w, o, zone, out);
 	for (size_t i = 0; i < w->n_idle; i++)
 		if (w->idle[i]->cause == MU__IDLE_CAUSE__IDLE_TOPOLOGY && w->idle[i]->name && o->kind != KIND(SWITCHES)) {

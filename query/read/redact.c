@@ -164,8 +164,6 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 		wait->has_in_place_of_lower = 0;
 	for (size_t i = 0; i < wait->n_obstacle; i++)
 		redact_obstacle(r, job, wait->obstacle[i]);
-	if (wait->later_obstacle)
-		redact_obstacle(r, job, wait->later_obstacle);
 	for (size_t i = 0; i < wait->n_idle; i++)
 		for (size_t k = 0; k < wait->idle[i]->n_reservation; k++)
 			redact_obstacle(r, job, wait->idle[i]->reservation[k]);

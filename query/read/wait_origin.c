@@ -305,13 +305,10 @@ int story_find_origins(struct story *s)
 	for (size_t i = 0; i < s->row->n_share; i++)
 		for (size_t k = 0; k < s->row->share[i]->n_detail; k++)
 			search.part[search.count++] = s->row->share[i]->detail[k];
-	for (size_t i = 0; wait && i <= wait->n_obstacle && search.count < PARTS_MAX; i++) {
-		Mu__WaitPart present = {.pos = s->end_pos,
-					.obstacle =
-					    i < wait->n_obstacle ? wait->obstacle[i] : wait->later_obstacle};
+	for (size_t i = 0; wait && i < wait->n_obstacle && search.count < PARTS_MAX; i++) {
+		Mu__WaitPart present = {.pos = s->end_pos, .obstacle = wait->obstacle[i]};
 
-		if (present.obstacle)
-			search.part[search.count++] = mu_arena_dup(s->a->arena, &present, sizeof present);
+		search.part[search.count++] = mu_arena_dup(s->a->arena, &present, sizeof present);
 	}
 	for (size_t i = 0; i < search.count && code == 0; i++) {
 		has_reservation = has_reservation || search.part[i]->obstacle->from_usec;

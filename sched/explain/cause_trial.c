@@ -65,8 +65,6 @@ static bool add_other_causes(const struct sch_obstacles *o, const Mu__Obstacle *
 		if (row != except && !is_elsewhere && !add_cause(o, row, c))
 			return false;
 	}
-	if (wait->later_obstacle)
-		(void)add_cause(o, wait->later_obstacle, c);
 	sch__later_jobs(o, &c->later_jobs);
 	return true;
 }

@@ -196,10 +196,27 @@ static bool is_in_way(const struct survey *s, const struct sch_resv *r, const st
 	       sch__resv_bars(r, s->resv, s->now_usec, s->now_usec, s->refusal->end_usec);
 }
 
+/* Adds R, which is not in the job's way now, if it has some of its expected nodes until its expected start. */
+static void add_later_reservation(struct survey *s, const struct sch_resv *r, uint32_t reason)
+{
+	int64_t start_usec = s->o->run->plan.start_usec;
+
+	if (!s->o->run->order || r == s->resv || !mu_bits_intersects(&r->nodes, &s->expected))
+		return;
+	const Mu__Obstacle *later =
+	    sch__describe_reservation(s->st, r, s->o->job, NULL, start_usec - 1, s->o->arena);
+
+	if (later->until_usec != start_usec)
+		return;
+	Mu__Obstacle *row = add_reservation(s, r, &s->expected, reason, false);
+
+	SCH_SET(row, from_usec, later->from_usec);
+	SCH_SET(row, until_usec, later->until_usec);
+}
+
 static void add_reservations(struct survey *s)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits whole = {0}, in_part MU_CLEANUP(mu_bits_free) = {0};
-	int64_t start_usec = s->o->run->plan.start_usec;
 
 	find_needed(s, TRACE_RESERVED, &whole);
 	find_needed(s, TRACE_RESERVED_PART, &in_part);
@@ -209,16 +226,11 @@ static void add_reservations(struct survey *s)
 
 		if (r->part_count && sch__is_about_nodes(s->o->job->reason))
 			reason = REASON_Resources;
-		if (is_in_way(s, r, needed)) {
+		if (is_in_way(s, r, needed))
 			add_reservation(s, r, needed, reason, leaves_no_gap(s, r))->resource =
 			    r->row->gres ? (char *)"gpu" : NULL;
-		} else if (s->o->run->order && r != s->resv && mu_bits_intersects(&r->nodes, &s->expected)) {
-			Mu__Obstacle *later = sch__describe_reservation(s->st, r, s->o->job, &s->expected,
-									start_usec - 1, s->o->arena);
-
-			if (later->until_usec == start_usec)
-				s->o->wait->later_obstacle = later;
-		}
+		else
+			add_later_reservation(s, r, reason);
 	}
 }
 

@@ -277,8 +277,6 @@ static bool remove_others(struct story *s, const struct answer *answer, const Mu
 	const char *partition = except ? except->partition : NULL;
 
 	hold_later_jobs(s, answer);
-	if (wait->later_obstacle && !remove_obstacle(s, wait->job, wait->later_obstacle))
-		return false;
 	for (size_t i = 0; i < wait->n_obstacle; i++) {
 		const Mu__Obstacle *o = wait->obstacle[i];
 		bool is_elsewhere = partition && o->partition && strcmp(o->partition, partition) != 0;
