@@ -87,8 +87,10 @@ static int move_to(struct division *d, uint64_t pos)
 				   : INT64_MAX;
 	int code = view__ckpt_distance(a->source.v, pos, &rows, &entries, a->err);
 	int64_t load_steps = (int64_t)(rows * STEPS_PER_PAST_ROW + entries * STEPS_PER_PAST_ENTRY);
+	/* A first state that takes most of the steps would explain only a hundredth of the wait. */
+	int64_t affordable = d->st ? d->s->steps_left : d->s->steps_left / 2;
 
-	if (code || MU_MIN(load_steps, replay_steps) > d->s->steps_left)
+	if (code || MU_MIN(load_steps, replay_steps) > affordable)
 		return code ? code : MU_ENOENT;
 	d->s->steps_left -= MU_MIN(load_steps, replay_steps);
 	if (replay_steps <= load_steps)
