@@ -46,6 +46,9 @@ struct sch_forecast *sch_forecast_run(struct sch_state *st, const struct sch_for
 /* The same on a copy of ST. NULL if the steps are too few for one. */
 struct sch_forecast *sch_forecast_new(const struct sch_state *st, const struct sch_forecast_options *options,
 				      int64_t *steps_left);
+/* Gives every job a rough start, and leaves ST as it is. */
+struct sch_forecast *sch_forecast_extrapolate(struct sch_state *st,
+					      const struct sch_forecast_options *options);
 void sch_forecast_free(struct sch_forecast *forecast); /* accepts NULL */
 
 struct sch_expected_start {

@@ -18,9 +18,14 @@ enum {
 	DAYS_MAX = 3660
 };
 
+/* Loading counts twice: the state has to be freed too, and its first cycle finds no caches. Even the largest site keeps
+ * some steps for the scheduler. */
+enum { LOAD_FACTOR = 2, SIMULATION_STEPS_MIN = SCH_FORECAST_STEPS / 6 };
+
 struct request {
 	struct forecast_request base; /* first */
 	struct answer *a;
+	struct queue_excerpt *queue; /* has a state if an earlier request has left that as it was */
 	enum forecast_kind kind;
 };
 
@@ -71,32 +76,53 @@ static int read_run_times(struct answer *a, uint32_t days, struct sch_run_times 
 	return view__scan_end(&scan, "reading history", a->err);
 }
 
+static int load_queue(const struct request *request)
+{
+	struct source *source = &request->a->source;
+
+	if (request->queue->state)
+		return 0;
+	if (request->base.is_past)
+		return view_state_at(source->v, request->base.pos, &request->queue->state, request->a->err);
+	return queue_excerpt_load_for_forecast(&source->live, NULL, request->queue, request->a->err);
+}
+
 static int simulate(const struct forecast_request *base, struct sch_forecast **ret, int64_t *ret_steps)
 {
-	MU_CLEANUP(queue_excerpt_done) struct queue_excerpt queue = {0};
 	const struct request *request = (const struct request *)base;
-	struct answer *a = request->a;
+	struct queue_excerpt *queue = request->queue;
 	struct sch_run_times *times = base->days ? sch_run_times_new() : NULL;
-	int64_t steps_left = SCH_FORECAST_STEPS;
-	int code = base->is_past ? view_state_at(a->source.v, base->pos, &queue.state, a->err)
-				 : queue_excerpt_load_for_forecast(&a->source.live, NULL, &queue, a->err);
+	int64_t history_steps = 0;
+	int code = load_queue(request);
 
 	if (code == 0 && times)
-		code = read_run_times(a, base->days, times, &queue.steps);
-	if (code == 0) {
-		struct sch_forecast_options options = {
-		    times, request->kind == FORECAST_EARLY ? SCH_EARLY_PERCENTILE : SCH_LIKELY_PERCENTILE,
-		    .lacks_jobs = queue.left_out > 0, .job = base->job};
-
-		*ret = sch_forecast_run(queue.state, &options, &steps_left);
-		*ret_steps = queue.steps + SCH_FORECAST_STEPS - steps_left;
+		code = read_run_times(request->a, base->days, times, &history_steps);
+	if (code) {
+		sch_run_times_free(times);
+		return code;
 	}
+	struct sch_forecast_options options = {
+	    times, request->kind == FORECAST_EARLY ? SCH_EARLY_PERCENTILE : SCH_LIKELY_PERCENTILE,
+	    .lacks_jobs = queue->left_out > 0, .job = base->job};
+	int64_t allowed = MU_MAX(SCH_FORECAST_STEPS - LOAD_FACTOR * queue->steps, SIMULATION_STEPS_MIN);
+	int64_t steps_left = allowed;
+
+	/* So short a simulation is not worth loading the state again for the expected starts. */
+	if (times && allowed < queue->steps) {
+		*ret = sch_forecast_extrapolate(queue->state, &options);
+		steps_left = 0;
+	} else {
+		*ret = sch_forecast_run(queue->state, &options, &steps_left);
+		queue_excerpt_done(queue);
+	}
+	*ret_steps = LOAD_FACTOR * queue->steps + history_steps + allowed - steps_left;
 	sch_run_times_free(times);
-	return code;
+	return 0;
 }
 
 int starts_open(struct answer *a, struct starts *ret)
 {
+	MU_CLEANUP(queue_excerpt_done) struct queue_excerpt queue = {0};
 	const Mu__Query *query = a->query;
 	const bool is_wanted[FORECAST_KINDS] = {true, query->likely_days,
 						query->likely_days && query->with_early_start};
@@ -107,12 +133,14 @@ int starts_open(struct answer *a, struct starts *ret)
 	    query->what == MU__WHAT__WHAT_JOBS && !query->n_job && !query->n_user && !query->n_uid;
 	int code = 0;
 
-	for (enum forecast_kind kind = 0; kind < FORECAST_KINDS && code == 0; kind++) {
+	/* The expected starts come last, because their simulation always uses up the state. */
+	for (enum forecast_kind kind = FORECAST_KINDS; kind-- > 0 && code == 0;) {
 		struct request request = {.base = {.pos = is_past ? a->source.pos : a->source.live.pos,
 						   .is_past = is_past,
 						   .accepts_recent = lists_all,
 						   .simulate = simulate},
 					  .a = a,
+					  .queue = &queue,
 					  .kind = kind};
 
 		if (kind != FORECAST_EXPECTED) {

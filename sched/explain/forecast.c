@@ -487,25 +487,50 @@ static void mark_unreached(struct recorder *r)
 
 /* ---- the whole ---- */
 
-struct sch_forecast *sch_forecast_run(struct sch_state *st, const struct sch_forecast_options *options,
-				      int64_t *steps_left)
+static struct recorder new_recorder(struct sch_state *st, const struct sch_forecast_options *options,
+				    int64_t steps)
 {
-	struct recorder r = {.s = {st, options, *steps_left, record_start, record_end, awaits_nothing,
+	struct recorder r = {.s = {st, options, steps, record_start, record_end, awaits_nothing,
 				   .is_rough = options->lacks_jobs},
 			     .forecast = mu_calloc(1, sizeof *r.forecast)};
 
-	sch_digest_on_demand(st);
+	r.s.begin_usec = r.s.now_usec = st->cluster->now_usec;
 	add_jobs(&r);
-	sch__simulate(&r.s);
-	mark_unreached(&r);
-	if (r.s.steps_left <= 0) {
-		extrapolate(&r);
-		extrapolate_dependent_jobs(&r);
+	return r;
+}
+
+static struct sch_forecast *finish(struct recorder *r)
+{
+	mark_unreached(r);
+	if (r->s.steps_left <= 0) {
+		extrapolate(r);
+		extrapolate_dependent_jobs(r);
 	}
+	sch__simulation_done(&r->s);
+	mu_map_clear(&r->awaited);
+	return r->forecast;
+}
+
+struct sch_forecast *sch_forecast_run(struct sch_state *st, const struct sch_forecast_options *options,
+				      int64_t *steps_left)
+{
+	sch_digest_on_demand(st);
+	struct recorder r = new_recorder(st, options, *steps_left);
+
+	sch__simulate(&r.s);
+	struct sch_forecast *forecast = finish(&r);
+
 	*steps_left = r.s.steps_left;
-	sch__simulation_done(&r.s);
-	mu_map_clear(&r.awaited);
-	return r.forecast;
+	return forecast;
+}
+
+struct sch_forecast *sch_forecast_extrapolate(struct sch_state *st,
+					      const struct sch_forecast_options *options)
+{
+	struct recorder r = new_recorder(st, options, SCH_FORECAST_STEPS);
+
+	r.s.steps_left = 0;
+	return finish(&r);
 }
 
 struct sch_forecast *sch_forecast_new(const struct sch_state *st, const struct sch_forecast_options *options,

@@ -365,7 +365,6 @@ void sch__simulate(struct sch_simulation *s)
 	SCH_SET(s->st->cluster, power_due_usec, 0);
 	s->least_steps = -s->steps_left / 2;
 	s->rough_usec = INT64_MAX;
-	s->begin_usec = s->now_usec = s->st->cluster->now_usec;
 	for (int64_t due_usec = 0; s->steps_left > 0 && !s->is_done(s);) {
 		bool is_for_priorities = due_usec == s->now_usec && due_usec == sch__priorities_due(s->st);
 		int64_t steps_before = s->steps_left;

@@ -15,8 +15,8 @@ struct sch_simulation {
 	void (*started)(struct sch_simulation *s, const struct sch_job *job, uint32_t last_reason);
 	void (*ended)(struct sch_simulation *s, const struct sch_job *job); /* or is suspended for another */
 	bool (*is_done)(struct sch_simulation *s);
+	int64_t begin_usec, now_usec; /* the time of ST */
 
-	int64_t begin_usec, now_usec;
 	bool is_rough; /* it has left out boots or recalculations of priorities, or the steps have run out */
 	int64_t next_end_usec;	/* of a running job, or of a start-up; INT64_MAX: none has one */
 	int64_t rough_usec;	/* from then on, a start-up time that it has guessed can matter */

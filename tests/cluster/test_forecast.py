@@ -51,3 +51,21 @@ def test_forecast(t):
     c.run("sacctmgr", "-i", "delete", "account", "one").ok()
     check("ClusterName" in c.run("sacctmgr", "show", "config").ok().out, "show config")
     check("muster_queries_total" in c.run("sacctmgr", "show", "stats").ok().out, "show stats")
+
+
+@test(sizes="ci full", build="plain", prolog=False)
+def test_forecast_on_a_large_site(t):
+    """All three starts come from one reading of the state, and the likely one still follows the past runs."""
+    c = t.cluster(controllers=1, nodes=1)
+    c.wait_ended(*[c.sbatch("-t1", "--mem=10", "--wrap", "sleep 3") for _ in range(5)])
+    holder = c.sbatch("-n4", "-t120", "--wrap", "sleep 600")
+    wait_until("the job that holds the node", 60, lambda: c.run("squeue", "-h", "-j", holder, "-t", "R", "-o", "%i").out.strip())
+    first = c.sbatch("-n4", "-t10", "--wrap", "true")
+    with open(c.dir + "/muster.conf", "a") as conf:
+        conf.write("NodeName=spare[1-13000] NodeAddr=127.0.0.1 Port=1 CPUs=1 State=FUTURE\n")
+    c.run("scontrol", "reconfigure", timeout=120).ok()
+    end_sec = int(c.run("squeue", "-h", "-j", holder, "-o", "%e", env={"SLURM_TIME_FORMAT": "%s"}).ok().out)
+    seen = json.loads(c.run("muster", "forecast", "--json", first).ok().out)
+    equal((seen["basis"], seen["planned_usec"] // 10**6), ("user", end_sec), "the basis and the expected start")
+    check(0 < seen["early_usec"] <= seen["likely_usec"] < seen["planned_usec"], "the spread is %s", seen)
+    c.run("scancel", "-u", "root").ok()
