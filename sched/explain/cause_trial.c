@@ -137,14 +137,15 @@ static void list_candidates(const struct sch_obstacles *o, const struct causes *
 			mu_buf_add(ret, (const void *)&job, sizeof(void *));
 }
 
-static void add_hidden_jobs(struct sch_obstacles *o)
+/* True if it has added an obstacle. */
+static bool add_hidden_jobs(struct sch_obstacles *o)
 {
 	MU_CLEANUP(causes_done) struct causes c = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf candidates = {0};
 	struct sch_job_list list = {0};
 
 	if (!add_other_causes(o, NULL, &c) || start_without(o, &c, o->run->plan.start_usec) != NO_START)
-		return;
+		return false;
 	list_candidates(o, &c, &candidates);
 	struct sch_job **jobs = (struct sch_job **)candidates.data;
 	size_t count = candidates.len / sizeof(void *);
@@ -153,7 +154,7 @@ static void add_hidden_jobs(struct sch_obstacles *o)
 		mu_map_put_u64(&c.jobs, jobs[i]->id, jobs[i]);
 	if (!count || start_without(o, &c, o->run->plan.start_usec) <= NO_START ||
 	    !put_back_harmless(o, jobs, count, &c))
-		return;
+		return false;
 	for (size_t i = 0; i < count; i++) {
 		if (!mu_map_get_u64(&c.jobs, jobs[i]->id))
 			continue;
@@ -162,6 +163,7 @@ static void add_hidden_jobs(struct sch_obstacles *o)
 			list.job[list.named - 1] = sch__describe_holder(o->st, jobs[i], NULL, o->arena);
 	}
 	sch__obstacle_set_jobs(sch__obstacle_add(o, OBSTACLE(OTHER), REASON_None, false), list);
+	return true;
 }
 
 /* ---- outages and reservations ---- */
@@ -182,9 +184,11 @@ static bool is_harmless(const struct sch_obstacles *o, const Mu__Obstacle *row)
 	return beside_usec > NO_START && start_without(o, &others, beside_usec) == NO_START;
 }
 
-static void drop_harmless(struct sch_obstacles *o)
+/* True if it has dropped any. */
+static bool drop_harmless(struct sch_obstacles *o)
 {
 	Mu__WaitRow *wait = o->wait;
+	size_t before = wait->n_obstacle;
 
 	for (size_t i = wait->n_obstacle; i-- > 0 && wait->n_obstacle > 1;) {
 		const Mu__Obstacle *row = wait->obstacle[i];
@@ -196,6 +200,7 @@ static void drop_harmless(struct sch_obstacles *o)
 		memmove((void *)&wait->obstacle[i], (void *)&wait->obstacle[i + 1],
 			(wait->n_obstacle - i) * sizeof(void *));
 	}
+	return wait->n_obstacle < before;
 }
 
 void sch__try_causes(struct sch_obstacles *o)
@@ -204,7 +209,14 @@ void sch__try_causes(struct sch_obstacles *o)
 
 	if (!run->was_pending || run->is_rough || !o->job->priority || o->wait->never)
 		return;
-	if (run->order && run->plan.start_usec > o->st->cluster->now_usec)
-		add_hidden_jobs(o);
-	drop_harmless(o);
+	bool starts_later = run->order && run->plan.start_usec > o->st->cluster->now_usec;
+
+	for (;;) {
+		bool has_hidden_jobs = starts_later && add_hidden_jobs(o);
+
+		if (!drop_harmless(o) || !has_hidden_jobs || o->wait->n_obstacle == 1)
+			return;
+		o->wait
+		    ->n_obstacle--; /* What was dropped may keep those jobs away, so they are sought again. */
+	}
 }
