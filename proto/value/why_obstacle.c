@@ -427,7 +427,12 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 	case KIND(BEGIN_TIME):
 		mu_buf_str(out, "It may start from ");
 		why_print_date(o->until_usec, zone, out);
-		mu_buf_str(out, o->restart_delay ? " on, after the delay that follows a requeue." : " on.");
+		if (o->name)
+			mu_buf_printf(out, " on, by its schedule %s.", o->name);
+		else if (o->restart_delay)
+			mu_buf_str(out, " on, after the delay that follows a requeue.");
+		else
+			mu_buf_str(out, " on.");
 		break;
 	case KIND(DEPENDENCY):
 		print_dependency(o, out);
@@ -530,6 +535,8 @@ static const char *remedy_template(const Mu__WaitRow *w, const Mu__Obstacle *o)
 {
 	bool ends_in_time = o->from_usec > w->now_usec;
 	switch (o->kind) {
+	case KIND(BEGIN_TIME): /* scontrol cannot change a job that has a schedule. */
+		return o->name ? "Another schedule (scrontab -e)." : mu_why_help(o->reason);
 	case KIND(LIMIT):
 		return o->never
 			   ? "A request within the limit, another QOS or account, or a change of the limit."

@@ -196,6 +196,7 @@ static void add_begin_time(struct sch_obstacles *o)
 	const Mu__JobSpec *spec = sch__spec_open(j->spec, o->arena);
 
 	SCH_SET(row, until_usec, begin);
+	row->name = sch__describe_text(spec->cron, o->arena);
 	SCH_SET(row, restart_delay,
 		(j->restarts || j->launch_failures) && !spec->cron && spec->begin_usec < begin);
 }

@@ -235,7 +235,7 @@ static bool remove_obstacle(struct story *s, uint32_t id, const Mu__Obstacle *o)
 		return true;
 	case MU__OBSTACLE_KIND__OBSTACLE_BEGIN_TIME:
 		act(s, "update", job, "now");
-		return true;
+		return !o->name; /* A schedule takes another scrontab. */
 	case MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN:
 		act(s, "node", o->node_list, "resume");
 		for (size_t i = 0; i < o->n_node; i++)
