@@ -3,6 +3,7 @@
 
 #include "proto/base/min_max.h"
 #include "sched/backfill/home_search.h"
+#include "sched/backfill/leaving.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
 #include "sched/select/gpu_types.h"
@@ -43,13 +44,35 @@ static void toggle(void *arg)
 	sch__journal_add(&c->journal, toggle, change, sizeof(*change));
 }
 
+/* Takes the jobs off their homes that end by themselves on the nodes of CLAIM before it begins, and returns their tenants. */
+static struct sch_list lift_predecessors(struct sch_cycle *c, const struct sch_plan *claim)
+{
+	struct sch_list lifted = {0};
+
+	for (const struct sch_pick *pick = claim->pick; pick < claim->pick + claim->count; pick++)
+		for (uint32_t i = 0; i < pick->node->hold_count; i++) {
+			const struct sch_job *job = pick->node->hold[i].job;
+			struct sch_tenant *tenant = sch__tenant_of(c->ledger->homes, job);
+
+			if (!tenant || !tenant->is_added || !sch__ends_by(c->st, job, claim->start_usec))
+				continue;
+			sch__homes_add(c->ledger->homes, tenant, false);
+			sch__list_add(c, &lifted, tenant);
+		}
+	return lifted;
+}
+
 static void find_claimed_homes(struct sch_cycle *c, struct sch_charge *charge)
 {
+	struct sch_list lifted = lift_predecessors(c, charge->claim);
+
 	charge->tenant = sch__new_tenant(c->ledger->homes, charge->job, charge->part, &charge->load,
 					 charge->demand.rows, (uint32_t)charge->demand.v[SCH_TRES_NODE]);
 	charge->tenant.end_usec = charge->end_usec;
 	sch__find_homes(c, &(struct sch_home_request){charge->part, .has_promise = true}, &charge->tenant);
 	charge->claim->borrows = charge->tenant.holder != charge->tenant.leaf;
+	for (size_t i = 0; i < lifted.count; i++)
+		sch__homes_add(c->ledger->homes, lifted.v[i], true);
 }
 
 static const struct sch_charge *add(struct sch_cycle *c, const struct sch_charge *model, bool is_under_quotas)

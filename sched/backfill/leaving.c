@@ -24,6 +24,7 @@ static void add_from_state(struct sch_cycle *c, struct sch_job *job)
 
 	v->job = job;
 	v->how = SCH_PREEMPT_CANCEL;
+	v->keeps_homes = true;
 	v->gone_usec = sch__after_now(c, job->state == JOB_RUNNING ? sch__line_end_usec(job) : 0);
 	v->held = mu_arena_reserve(c->arena, job->run->alloc_count * sizeof(*v->held));
 	sch__victim_add_allocs(v, job);
@@ -52,13 +53,18 @@ const struct sch_list *sch__leaving(struct sch_cycle *c)
 	return c->leaving;
 }
 
+bool sch__ends_by(const struct sch_state *st, const struct sch_job *job, int64_t at_usec)
+{
+	return job->state == JOB_RUNNING &&
+	       sch__line_end_usec(job) + sch__over_time_sec(st, job) * SCH_USEC <= at_usec;
+}
+
 static void leave_if_ends_by(struct sch_cycle *c, struct sch_job *job, int64_t at_usec, struct mu_map *found)
 {
 	const struct sch_holding *holding = sch__quota_holding(c->ledger->tree, job);
 
 	if (!holding || sch__ledger_counts_as_gone(c->ledger, holding) ||
-	    sch__line_end_usec(job) + sch__over_time_sec(c->st, job) * SCH_USEC > at_usec ||
-	    mu_map_put_u64(found, job->id, c))
+	    !sch__ends_by(c->st, job, at_usec) || mu_map_put_u64(found, job->id, c))
 		return;
 	sch__leaving(c);
 	add_from_state(c, job);

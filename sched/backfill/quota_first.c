@@ -10,7 +10,6 @@
 #include "sched/backfill/visit.h"
 #include "sched/backfill/witness.h"
 #include "sched/policy/homes.h"
-#include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/resv_index.h"
 
@@ -107,12 +106,12 @@ static bool try_each_option(struct candidate *candidate, enum action action)
 	return false;
 }
 
-/* A slice may drop a claim that has lost its homes, and then make it again for the job's share. If it ended there, the next slice would
- * do the same. */
-static bool only_renews_claim(const struct sch_cycle *c, const struct sch_job *job, uint32_t index)
+/* Unlike a start or a preemption, a claim can be dropped and made again. If the slice ended for that, the next one might do the same. */
+static bool ends_slice(const struct sch_cycle *c)
 {
-	return index < sch__plan_count(job) && sch__task_plan(job, index).claim &&
-	       !c->decision.preemptions.count;
+	bool has_progress = c->decision.starts.count || c->decision.preemptions.count;
+
+	return has_progress ? sch__cycle_exhausted(c) : sch__cycle_is_full(c);
 }
 
 /* Each task that is served may end the slice. */
@@ -122,14 +121,14 @@ static enum result serve(struct sch_cycle *c, const struct sch_job *job, enum sc
 
 	candidate_init(c, job, kind, &candidate);
 	while (!sch__all_started(c, job) && try_each_option(&candidate, START))
-		if (sch__cycle_exhausted(c))
+		if (ends_slice(c))
 			return INTERRUPTED;
 	uint32_t claims = sch__cycle_plans(c, job).claims;
 
 	for (; candidate.had_standing && claims < sch__tasks_ready(c, job) && claims < CLAIMS_PER_ARRAY_MAX &&
 	       try_each_option(&candidate, RECLAIM);
 	     claims++)
-		if (sch__cycle_exhausted(c) && !only_renews_claim(c, job, claims))
+		if (ends_slice(c))
 			return INTERRUPTED;
 	return claims || sch__tasks_started(c, job) ? SERVED : MISSED;
 }

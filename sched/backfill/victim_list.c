@@ -94,7 +94,9 @@ static void set_on_nodes(struct sch_cycle *c, const struct sch_victim *v, bool i
 /* A suspended job keeps its homes. */
 static void set_on_homes(struct sch_cycle *c, const struct sch_victim *v, bool is_removed)
 {
-	for (uint32_t i = 0; c->ledger && v->how != SCH_PREEMPT_SUSPEND && i < v->held_count; i++) {
+	if (!c->ledger || v->how == SCH_PREEMPT_SUSPEND || v->keeps_homes)
+		return;
+	for (uint32_t i = 0; i < v->held_count; i++) {
 		if (i && v->held[i - 1].job == v->held[i].job)
 			continue;
 		struct sch_tenant *tenant = sch__tenant_of(c->ledger->homes, v->held[i].job);

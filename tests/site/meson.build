@@ -14,6 +14,7 @@ test('site quotas', seeded, args: ['python3', '-B', files('properties/run'), '--
 test('site homes', seeded, args: ['python3', '-B', files('properties/run'), '--homes', '--program', scenario, '--jobs', '1', '--seed', 'SEED'],
   suite: ['sim', 'slow'], timeout: 3600)
 test('site long queues', seeded, args: ['python3', '-B', files('long_queues.py'), scenario, '--seed', 'SEED'], suite: ['sim', 'slow'], timeout: 3600)
+test('site slow ends', seeded, args: ['python3', '-B', files('slow_ends.py'), scenario, '--seed', 'SEED'], suite: ['sim', 'slow'], timeout: 3600)
 test('site faults', seeded, args: ['python3', '-B', files('run_faults'), '--program', scenario, '--jobs', '1', '--seed', 'SEED'], suite: ['sim', 'plain'], timeout: 600)
 test('site why', seeded, args: ['python3', '-B', files('why_causes.py'), scenario, '--sites', '0', '--seed', 'SEED'], suite: ['sim', 'plain'], timeout: 600)
 test('site shrinking', python_site, args: ['-B', files('test_shrink.py'), scenario], suite: ['sim', 'plain'], timeout: 300)
