@@ -394,6 +394,12 @@ struct sch_forecast *sch_forecast_run(struct sch_state *st, const struct sch_for
 	return NULL;
 }
 
+struct sch_forecast *sch_forecast_extrapolate(struct sch_state *st,
+					      const struct sch_forecast_options *options)
+{
+	return NULL;
+}
+
 struct sch_forecast *sch_forecast_new(const struct sch_state *st, const struct sch_forecast_options *options, int64_t *steps_left)
 {
 	return NULL;
