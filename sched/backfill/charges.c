@@ -177,13 +177,14 @@ void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job)
 	}
 }
 
-void sch__charge_request(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
+void sch__charge_component(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
 {
-	struct sch_charge charge = {.kind = SCH_CHARGE_REQUEST, .job = job, .part = part};
+	struct sch_charge charge = {.kind = SCH_CHARGE_START, .job = job, .part = part};
 
-	if (!part || !c->st->accounts.policy.limits)
+	if (!c->st->accounts.policy.limits)
 		return;
 	sch__demand_waiting(c->st, job, part, &charge.demand);
+	charge.demand.v[SCH_TRES_NODE] = 0;
 	add(c, &charge, false);
 }
 
@@ -193,9 +194,15 @@ void sch__charge_resuming_jobs(struct sch_cycle *c)
 
 	for (const struct sch_job *job = sch__keeper_next(c->st, NULL); job;
 	     job = sch__keeper_next(c->st, job)) {
+		struct sch_charge charge = {
+		    .kind = SCH_CHARGE_RESUME, .job = job, .part = sch__first_part(c->st, job)};
+
 		sch__kept_nodes(c->st, job, &kept);
 		c->steps += job->run->alloc_count;
-		sch__charge_request(c, job, sch__first_part(c->st, job));
+		if (!charge.part || !c->st->accounts.policy.limits)
+			continue;
+		sch__demand_waiting(c->st, job, charge.part, &charge.demand);
+		add(c, &charge, false);
 	}
 	mu_bits_andnot(&c->available, &kept);
 }
@@ -230,7 +237,7 @@ size_t sch__begin_trial_for(struct sch_cycle *c, const struct sch_job *job, bool
 {
 	size_t trial = sch__journal_begin(&c->journal);
 
-	sch__cancel_charge(c, job, SCH_CHARGE_REQUEST);
+	sch__cancel_charge(c, job, SCH_CHARGE_RESUME);
 	if (in_place_of_claim)
 		sch__cancel_charge(c, job, SCH_CHARGE_CLAIM);
 	return trial;

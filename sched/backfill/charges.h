@@ -7,7 +7,7 @@
 
 #include "sched/backfill/placement.h"
 
-enum sch_charge_kind { SCH_CHARGE_START, SCH_CHARGE_CLAIM, SCH_CHARGE_REQUEST };
+enum sch_charge_kind { SCH_CHARGE_START, SCH_CHARGE_CLAIM, SCH_CHARGE_RESUME };
 
 struct sch_charge {
 	struct sch_charge *next; /* of the same job */
@@ -26,8 +26,8 @@ struct sch_charge {
 void sch__charge_start(struct sch_cycle *c, const struct sch_placement *p, int64_t end_usec);
 /* The lowest level (sched/policy/homes.h) among the claims of JOB, also in a trial in place of one; UINT32_MAX if none is safe. */
 uint32_t sch__claimed_level(const struct sch_cycle *c, const struct sch_job *job);
-/* Counts under the limits what JOB asks of PART, which may be NULL. */
-void sch__charge_request(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part);
+/* For a trial: counts under the limits what the component JOB asks of PART, except for its nodes, which may count already. */
+void sch__charge_component(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part);
 /* Call each of these once for a slice, apart from trials. The first also takes the nodes that such jobs keep from the available ones. */
 void sch__charge_resuming_jobs(struct sch_cycle *c);
 void sch__charge_all_claims(struct sch_cycle *c);

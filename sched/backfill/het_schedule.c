@@ -139,7 +139,7 @@ static bool find_requests(struct het *h, struct obstacle *ret)
 		     at--)
 			h->order[at] = h->order[at - 1];
 		h->order[at] = m;
-		sch__charge_request(c, m->job, m->request->need.part);
+		sch__charge_component(c, m->job, m->request->need.part);
 	}
 	return true;
 }

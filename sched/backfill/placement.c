@@ -874,7 +874,7 @@ void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t co
 		sch__drop_borrowing_claims(c, p[k]);
 		sch__take(c, p[k]);
 	}
-	sch__cancel_charge(c, p[0]->job, SCH_CHARGE_REQUEST);
+	sch__cancel_charge(c, p[0]->job, SCH_CHARGE_RESUME);
 	if (count > 1)
 		first->with = mu_arena_reserve(c->arena, count * sizeof(void *));
 	for (uint32_t k = 0; k < count; k++) {

@@ -30,8 +30,8 @@ struct sch_victim {
 	bool reclaims;
 	bool is_idle;	 /* see idle_gpus.h */
 	bool is_serving; /* see replica_victims.h */
-	bool
-	    keeps_homes; /* it is leaving by itself, and a claim that counted on them would borrow until then */
+	/* It is leaving by itself, and a claim that counted on its homes would borrow until then. */
+	bool keeps_homes;
 	int64_t grace_usec;
 	int64_t not_before_usec;    /* of a reclaim: when its protection is over; 0: it is */
 	int64_t limit_usec;	    /* when it would end by itself */
