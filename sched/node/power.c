@@ -12,7 +12,6 @@
 #include "sched/node/reboot.h"
 #include "sched/record/intern.h"
 #include "sched/record/released_options.h"
-#include "sched/state/conditions.h"
 #include "sched/state/digest.h"
 
 /* Reservations and plans change a node's state without asking for a review. */
@@ -249,23 +248,6 @@ static void end_phase(struct review *r, struct sch_node *n)
 	}
 }
 
-/* Whether N stays up for a test or repair. If only a person can help, it does so while a fault may still clear by itself. */
-static bool awaits_repair(struct review *r, const struct sch_node *n)
-{
-	const Mu__NodeRow *row = n->row;
-
-	if (!mu_repair_hold(row) || row->repair->phase == MU_PHASE(GIVEN_UP))
-		return false;
-	struct mu_repair_settings settings = mu_repair_settings(sch__conf(r->ev->st));
-	bool has_repair = sch__drained_for(row) && mu_repair_is_configured(&settings);
-	bool needs_person =
-	    row->base_state == NODE_DOWN || (row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL) && !has_repair);
-
-	if (row->repair->phase != MU_PHASE(WAITING) || !needs_person)
-		return true;
-	return !has_come(r, row->repair->since_usec + settings.timeout_sec * SCH_USEC);
-}
-
 static bool is_idle_too_long(struct review *r, struct sch_node *n)
 {
 	const struct sch_power_settings *s = &r->settings;
@@ -278,7 +260,7 @@ static bool is_idle_too_long(struct review *r, struct sch_node *n)
 	    n->row->last_busy_usec > n->row->power_usec ? n->row->last_busy_usec : n->row->power_usec;
 	if (n->hold_count && n->row->reason_usec > since) /* It was busy until it went down. */
 		since = n->row->reason_usec;
-	if (awaits_repair(r, n))
+	if (mu_repair_hold(n->row) && n->row->repair->phase != MU_PHASE(GIVEN_UP))
 		return false;
 	if (n == r->needed || mu_node_is_of_slurm(n->row) || !has_passed(r, n, since, SCH_SUSPEND_TIME))
 		return false;
