@@ -356,7 +356,7 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 	}
 	if (cli_model_wanted(&args))
 		return print_model(c, weights ? "weights" : "jobs", &format, rows, n);
-	if (!n && (ask.n_job || ask.n_uid) && !has_any_row(c)) {
+	if (!n && (ask.n_job || ask.n_uid || ask.n_user) && !has_any_row(c)) {
 		puts("Unable to find jobs matching user/id(s) specified");
 		return 0;
 	}
