@@ -216,7 +216,7 @@ void sch__try_causes(struct sch_obstacles *o)
 
 		if (!drop_harmless(o) || !has_hidden_jobs || o->wait->n_obstacle == 1)
 			return;
-		o->wait
-		    ->n_obstacle--; /* What was dropped may keep those jobs away, so they are sought again. */
+		/* What was dropped may keep those jobs away. They are the last obstacle, and are sought again. */
+		o->wait->n_obstacle--;
 	}
 }
