@@ -343,6 +343,7 @@ bool sch__pack(const struct sch_packing *request, struct sch_pick *pick, uint32_
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits used = {0};
 	MU_CLEANUP(mu_bits_free) struct mu_bits idle = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits with_gpus = {0};
 	const struct sch_topology *t = request->need->topology;
 	struct search s = {request, request->overlay->st, sch__node_weight(pick[0].node), count,
 			   .cap = count + LOOKS_MAX};
@@ -357,7 +358,7 @@ bool sch__pack(const struct sch_packing *request, struct sch_pick *pick, uint32_
 		abort();
 	divide(&s, first, &used, &idle);
 	s.looks_left = request->need->takes_all ? 0 : s.cap;
-	collect(&s, &used, from, s.cap);
+	collect(&s, sch__with_free_gpus(request->need, request->overlay, &used, &with_gpus), from, s.cap);
 	s.looks_left = 2 * s.cap;
 	if (count == 1 && t->switch_count)
 		collect_by_leaf(&s, &idle, from);
