@@ -36,8 +36,8 @@ def site_lines(draw):
 
 
 def submit_line(draw):
-    options = [f"user=user{draw.choice((1, 1, 2))}", "-q" + draw.choice(("low", "low", "normal", "high")), f"-N{draw.choice((1, 1, 1, 1, 2))}",
-               f"--gres=gpu:{draw.choice((1, 1, 2, 2, 4))}", f"-t{draw.choice((2, 3, 5, 10, 60))}"]
+    options = [f"user=user{draw.choice((1, 1, 2))}", "-q" + draw.choice(("low", "low", "normal", "high")),
+               f"-N{draw.choice((1, 1, 1, 1, 2))}", f"--gres=gpu:{draw.choice((1, 1, 2, 2, 4))}", f"-t{draw.choice((2, 3, 5, 10, 60))}"]
     options += [draw.choice(OPTIONS)] * (draw.random() < 0.15)
     return "try submit " + " ".join(options)
 
