@@ -17,7 +17,8 @@ struct sch_limit_guard {
 void sch__limit_guard_open(struct sch_cycle *c)
 {
 	c->guard = mu_arena_alloc(c->arena, sizeof(*c->guard));
-	c->guard->limits = (struct sch_limit_line){.st = c->st, .arena = c->arena, .steps = &c->steps};
+	c->guard->limits = (struct sch_limit_line){
+	    .st = c->st, .arena = c->arena, .steps = &c->steps, .setup_steps = &c->setup};
 }
 
 void sch__limit_guard_done(struct sch_cycle *c)

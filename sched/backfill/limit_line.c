@@ -2,12 +2,13 @@
 #include "sched/backfill/limit_line.h"
 
 #include "proto/base/map_walk.h"
+#include "proto/base/min_max.h"
 #include "sched/backfill/table.h"
 #include "sched/state/demand.h"
 #include "sched/state/queue.h"
 #include "sched/state/tally.h"
 
-enum { CHANGES_PER_STEP = 64, RUNNING_PER_STEP = 2 };
+enum { CHANGES_PER_STEP = 64, RUNNING_PER_STEP = 2, ROOM_FOR_CHANGES = 16 };
 
 struct entry {
 	struct entry *next;
@@ -107,7 +108,7 @@ static void push(struct sch_limit_line *limits, struct entry **list, const struc
 
 static bool comes_after(const struct change *a, const struct change *b)
 {
-	return a->at_usec != b->at_usec ? a->at_usec > b->at_usec : a->amount < 0 && b->amount > 0;
+	return a->at_usec != b->at_usec ? a->at_usec > b->at_usec : a->amount < 0 && b->amount >= 0;
 }
 
 static void insert(struct sch_limit_line *limits, struct profile *profile, struct change change)
@@ -117,7 +118,7 @@ static void insert(struct sch_limit_line *limits, struct profile *profile, struc
 	if (profile->count == profile->cap) {
 		const struct change *old = profile->v;
 
-		profile->cap = 2 * profile->cap + 16;
+		profile->cap = 2 * profile->cap + ROOM_FOR_CHANGES;
 		profile->v = mu_arena_reserve(limits->arena, profile->cap * sizeof change);
 		if (profile->count)
 			memcpy(profile->v, old, profile->count * sizeof change);
@@ -223,10 +224,35 @@ static void sort_out_running(struct sch_limit_line *limits)
 	limits->knows_running = true;
 }
 
-static const struct profile *profile_of(struct sch_limit_line *limits, struct group *group, uint32_t tres)
+/* Merges the ends of the running jobs of GROUP into PROFILE, from the last one down. */
+static void add_running(struct sch_limit_line *limits, const struct group *group, struct profile *profile)
 {
 	int64_t soonest = limits->st->cluster->now_usec + 1;
+	const struct change *old = profile->v;
+	size_t old_left = profile->count, at = profile->count + group->running_count;
+
+	profile->count = at;
+	profile->cap = at + ROOM_FOR_CHANGES;
+	profile->v = mu_arena_reserve(limits->arena, profile->cap * sizeof(struct change));
+	for (const struct entry *e = group->running; e; e = e->next) {
+		struct sch_demand held;
+
+		sch__demand_running(limits->st, e->job, &held);
+		struct change end = {MU_MAX(sch__line_end_usec(e->job), soonest),
+				     amount_of(profile->tres, &held), NULL};
+
+		while (old_left && comes_after(&old[old_left - 1], &end))
+			profile->v[--at] = old[--old_left];
+		profile->v[--at] = end;
+	}
+	while (old_left)
+		profile->v[--at] = old[--old_left];
+}
+
+static const struct profile *profile_of(struct sch_limit_line *limits, struct group *group, uint32_t tres)
+{
 	struct profile *profile = group->profiles;
+	uint64_t steps_before = *limits->steps;
 
 	while (profile && profile->tres != tres)
 		profile = profile->next;
@@ -234,23 +260,14 @@ static const struct profile *profile_of(struct sch_limit_line *limits, struct gr
 		return profile;
 	if (!limits->knows_running)
 		sort_out_running(limits);
-	size_t i = group->running_count;
-
 	profile = mu_arena_reserve(limits->arena, sizeof(*profile));
-	*profile = (struct profile){group->profiles, tres,
-				    mu_arena_reserve(limits->arena, i * sizeof(struct change)), i, i};
+	*profile = (struct profile){.next = group->profiles, .tres = tres};
 	group->profiles = profile;
-	for (const struct entry *e = group->running; e; e = e->next) {
-		int64_t end = sch__line_end_usec(e->job);
-		struct sch_demand held;
-
-		sch__demand_running(limits->st, e->job, &held);
-		profile->v[--i] =
-		    (struct change){end > soonest ? end : soonest, amount_of(tres, &held), NULL};
-	}
 	for (const struct entry *e = group->holds; e; e = e->next)
 		insert_hold(limits, profile, e->hold);
+	add_running(limits, group, profile);
 	*limits->steps += profile->count / RUNNING_PER_STEP;
+	*limits->setup_steps += *limits->steps - steps_before;
 	return profile;
 }
 

@@ -19,12 +19,13 @@ struct sch_limit_needs {
 	size_t count;
 };
 
-/* The caller sets the first three fields and zeroes the rest. */
+/* The caller sets the first four fields and zeroes the rest. */
 struct sch_limit_line {
 	const struct sch_state *st;
 	struct mu_arena *arena;
 	uint64_t *steps;
-	struct mu_map groups; /* by tally; never iterated */
+	uint64_t *setup_steps; /* of those, the ones that the next slice repeats */
+	struct mu_map groups;  /* by tally; never iterated */
 	bool knows_running;
 };
 
