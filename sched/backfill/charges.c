@@ -3,7 +3,6 @@
 
 #include "proto/base/min_max.h"
 #include "sched/backfill/home_search.h"
-#include "sched/backfill/leaving.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
 #include "sched/select/gpu_types.h"
@@ -12,6 +11,7 @@
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 #include "sched/state/room.h"
+#include "sched/state/rows_job.h"
 #include "sched/state/tally.h"
 
 struct change {
@@ -42,6 +42,12 @@ static void toggle(void *arg)
 	c->load_version++;
 	c->charge_version++;
 	sch__journal_add(&c->journal, toggle, change, sizeof(*change));
+}
+
+bool sch__ends_by(const struct sch_state *st, const struct sch_job *job, int64_t at_usec)
+{
+	return job->state == JOB_RUNNING &&
+	       sch__line_end_usec(job) + sch__over_time_sec(st, job) * SCH_USEC <= at_usec;
 }
 
 /* Takes the jobs off their homes that end by themselves on the nodes of CLAIM before it begins, and returns their tenants. */

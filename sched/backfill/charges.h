@@ -22,6 +22,8 @@ struct sch_charge {
 	struct sch_tenant tenant;
 };
 
+/* Whether JOB runs, and its time limit will have ended it by AT_USEC, so that a claim from then on does not count beside it. */
+bool sch__ends_by(const struct sch_state *st, const struct sch_job *job, int64_t at_usec);
 /* P starts, and runs until END_USEC. */
 void sch__charge_start(struct sch_cycle *c, const struct sch_placement *p, int64_t end_usec);
 /* The lowest level (sched/policy/homes.h) among the claims of JOB, also in a trial in place of one; UINT32_MAX if none is safe. */

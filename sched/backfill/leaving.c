@@ -53,12 +53,6 @@ const struct sch_list *sch__leaving(struct sch_cycle *c)
 	return c->leaving;
 }
 
-bool sch__ends_by(const struct sch_state *st, const struct sch_job *job, int64_t at_usec)
-{
-	return job->state == JOB_RUNNING &&
-	       sch__line_end_usec(job) + sch__over_time_sec(st, job) * SCH_USEC <= at_usec;
-}
-
 static void leave_if_ends_by(struct sch_cycle *c, struct sch_job *job, int64_t at_usec, struct mu_map *found)
 {
 	const struct sch_holding *holding = sch__quota_holding(c->ledger->tree, job);

@@ -17,8 +17,6 @@ void sch__leaving_nodes(struct sch_cycle *c, struct mu_bits *nodes);
 int64_t sch__leaving_gone(struct sch_cycle *c, const struct mu_bits *nodes, int64_t at_least_usec);
 /* V, which is not removed, will be gone at its gone_usec. */
 void sch__leaving_add(struct sch_cycle *c, struct sch_victim *v);
-/* Whether JOB runs, and its time limit will have ended it by AT_USEC. */
-bool sch__ends_by(const struct sch_state *st, const struct sch_job *job, int64_t at_usec);
 /* With quotas, the jobs that reach their time limit before a claim on their nodes begins are leaving too, and no longer count
  * in what their account has borrowed. Call this once for each slice, after the claims are charged. */
 void sch__find_jobs_left_to_finish(struct sch_cycle *c);
