@@ -339,10 +339,7 @@ static void review_waiting(struct review *r, const struct sch_node *n)
 
 	if (finds_stuck_test(r, n))
 		return;
-	if (n->row->flags & NODE_FLAG_POWERED_DOWN) { /* Only a job would power it up. */
-		(void)add_step(r, n, MU_CAUSE(DISMISSED), "the node is powered down", NULL);
-	} else if (sch__condition_is_common(n->row) && (record->needs_repair || record->tests) &&
-		   !n->test.job) {
+	if (sch__condition_is_common(n->row) && (record->needs_repair || record->tests) && !n->test.job) {
 		Mu__NodeRepair *next =
 		    add_step(r, n, MU_CAUSE(EXCUSED), "many nodes have this fault", "to be tested");
 
