@@ -5,7 +5,7 @@ sched_src = files(
     'apply/evolve_decided.c', 'apply/evolve_node.c', 'apply/evolve_resv.c', 'apply/fence.c', 'apply/load.c',
     'apply/boots.c', 'apply/removed.c', 'node/timeouts.c', 'apply/keep_partitions.c', 'apply/vacate.c', 'apply/orders.c', 'apply/partial.c', 'apply/raise_copy.c',
     'backfill/charges.c', 'backfill/cycle.c', 'backfill/decide.c', 'backfill/expiry.c',
-    'backfill/fold.c', 'backfill/gap_fill.c', 'backfill/het_schedule.c', 'backfill/leaving.c', 'backfill/limit_guard.c', 'backfill/limit_line.c',
+    'backfill/fold.c', 'backfill/gap_fill.c', 'backfill/het_schedule.c', 'backfill/leaving.c', 'backfill/license_victims.c', 'backfill/limit_guard.c', 'backfill/limit_line.c',
     'backfill/journal.c', 'backfill/memo.c', 'backfill/placement.c', 'backfill/plan_bounds.c', 'backfill/planning.c', 'backfill/qos_move.c', 'backfill/request.c',
     'backfill/responsive_plans.c', 'backfill/resume.c', 'backfill/setup.c', 'backfill/victim_list.c',
     'backfill/preemption.c', 'backfill/victims.c', 'backfill/visit.c', 'backfill/waiting.c', 'select/availability.c', 'select/gaps.c', 'select/stored_plans.c', 'backfill/lasting.c', 'select/view.c',

@@ -335,8 +335,12 @@ static const struct sch_quota_load *load_of_run(struct sch_cycle *c, const struc
 	return load;
 }
 
-/* Whether a quota promises the running JOB anything. */
-static bool has_quota(const struct sch_cycle *c, const struct sch_job *job)
+bool sch__keeps_limits(const struct sch_cycle *c, const struct sch_victim *v, const struct sch_job *job)
+{
+	return v->reclaims && sch__ledger_leaf(c->ledger, v->job) == sch__ledger_leaf(c->ledger, job);
+}
+
+bool sch__has_quota(const struct sch_cycle *c, const struct sch_job *job)
 {
 	for (uint32_t k = 0; k < sch__het_size(job); k++) {
 		const struct sch_tenant *tenant =
@@ -352,7 +356,7 @@ bool sch__may_take(const struct sch_cycle *c, const struct sch_rights *rights, c
 {
 	const struct sch_quota_holder *taker = rights->standing.holder;
 
-	if (v->is_idle || !c->ledger || !has_quota(c, v->job))
+	if (v->is_idle || !c->ledger || !sch__has_quota(c, v->job))
 		return true;
 	bool is_teammate = sch__ledger_leaf(c->ledger, v->job) == taker;
 
@@ -402,7 +406,7 @@ static bool yields_beside_borrowers(const struct sch_cycle *c, const struct sch_
 	/* A suspended job would keep its GPUs and its part of the quota. */
 	if (v->how == SCH_PREEMPT_SUSPEND)
 		return false;
-	return !has_quota(c, v->job) || sch__ledger_leaf(c->ledger, v->job) == leaf;
+	return !sch__has_quota(c, v->job) || sch__ledger_leaf(c->ledger, v->job) == leaf;
 }
 
 bool sch__find_candidate(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,

@@ -114,6 +114,10 @@ struct sch_class_terms sch__class_terms(const struct sch_state *st, const struct
 					const struct sch_part *part);
 uint64_t sch__rank_with_nice(uint64_t reclaim_rank, int32_t nice);
 
+/* Whether a quota promises the running JOB anything. There must be quotas. */
+bool sch__has_quota(const struct sch_cycle *c, const struct sch_job *job);
+/* JOB reclaims only nodes from its own account: such a victim is ahead of it for the account's limits and licenses. */
+bool sch__keeps_limits(const struct sch_cycle *c, const struct sch_victim *v, const struct sch_job *job);
 /* Whether the quotas let a job with RIGHTS take V, beside the victims that it has so far (sch__repay_victim). */
 bool sch__may_take(const struct sch_cycle *c, const struct sch_rights *rights, const struct sch_victim *v);
 /* False if PreemptType lets JOB in PART preempt nobody. */

@@ -4,12 +4,11 @@
 #include <stdlib.h>
 
 #include "sched/backfill/leaving.h"
+#include "sched/backfill/license_victims.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/observer.h"
 #include "sched/backfill/victim_nodes.h"
 #include "sched/job/preempt.h"
-#include "sched/select/license_line.h"
-#include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 
 enum {
@@ -59,13 +58,6 @@ struct search {
 
 /* ---- as if they were gone ---- */
 
-/* A job reclaims from its own account only nodes. The victim is ahead of it for the account's limits and licenses. */
-static bool keeps_limits(const struct search *s, const struct sch_victim *v)
-{
-	return v->reclaims && sch__ledger_leaf(s->c->ledger, v->job) ==
-				  sch__ledger_leaf(s->c->ledger, s->question->who->job);
-}
-
 /* Removes SET at least that far, and puts all others back. The caller must not have begun a further trial, unless this
  * changes nothing. */
 static void remove_exactly(struct search *s, struct victim_set set, enum sch_removal removal)
@@ -79,7 +71,8 @@ static void remove_exactly(struct search *s, struct victim_set set, enum sch_rem
 			sch__remove_victim_again(s->c, s->removed.v[i], SCH_NOT_REMOVED);
 	for (uint32_t i = 0; i < set.count; i++) {
 		struct sch_victim *v = set.v[i];
-		enum sch_removal extent = keeps_limits(s, v) ? SCH_FROM_NODES : removal;
+		enum sch_removal extent =
+		    sch__keeps_limits(s->c, v, s->question->who->job) ? SCH_FROM_NODES : removal;
 
 		if (v->removed_in != s->id)
 			sch__remove_victim(s->c, v, extent);
@@ -674,30 +667,9 @@ static struct sch_victim_list *candidates_on(struct sch_cycle *c, const struct s
 				search->scope->rights.victims, nodes);
 }
 
-/* Adds a node of each candidate that has licenses, unless there are enough for the job. */
-static void add_nodes_with_licenses(struct sch_cycle *c, const struct sch_victim_search *search,
-				    struct mu_bits *nodes)
-{
-	const struct sch_job *job = search->who->job;
-	const struct sch_part *part = search->who->request->need.part;
-	struct sch_view view = sch__rights_view(c->st, &search->scope->rights, job, part, NULL);
-	struct sch_victim v;
-
-	if (sch__line_licences(c->line, &view, c->now_usec, c->now_usec + search->length_usec))
-		return;
-	for (const struct sch_line_lic *held = c->line->lic; held; held = held->next, c->steps++) {
-		struct sch_job *holder =
-		    held->plan || held->from_usec ? NULL : sch__het_leader(c->st, held->job);
-
-		if (holder && sch__find_candidate(c, job, part, search->scope->rights.victims, holder, &v) &&
-		    v.held_count)
-			mu_bits_set(nodes, v.held->rank);
-	}
-}
-
-/* Tries the jobs on the COUNT cheapest nodes, and after each failure on more. */
+/* Tries the jobs on the COUNT cheapest nodes and on WITH_LICENSES, and after each failure on more. */
 static bool search_cheapest_nodes(struct sch_cycle *c, const struct sch_victim_search *search, uint32_t count,
-				  struct sch_victims *ret)
+				  const struct mu_bits *with_licenses, struct sch_victims *ret)
 {
 	MU_CLEANUP(sch__ranking_done) struct sch_node_ranking ranking;
 	MU_CLEANUP(mu_bits_free) struct mu_bits among = {0};
@@ -705,8 +677,7 @@ static bool search_cheapest_nodes(struct sch_cycle *c, const struct sch_victim_s
 	sch__ranking_init(c, search, &ranking);
 	if (search->also_on)
 		mu_bits_or(&ranking.taken, search->also_on);
-	if (search->frees_limits && sch__rare(search->who->job)->licenses)
-		add_nodes_with_licenses(c, search, &ranking.taken);
+	mu_bits_or(&ranking.taken, with_licenses);
 	for (bool has_more = true; has_more; count *= GROWTH) {
 		has_more = sch__ranking_take(&ranking, count);
 		struct sch_victim_list *list = candidates_on(c, search, &ranking.taken);
@@ -724,6 +695,7 @@ static bool search_cheapest_nodes(struct sch_cycle *c, const struct sch_victim_s
 
 static bool search_all(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret)
 {
+	MU_CLEANUP(mu_bits_free) struct mu_bits with_licenses = {0};
 	const struct sch_request *request = search->who->request;
 	uint32_t first_count = SPARE_NODES + request->least.nodes + request->least.nodes / 2;
 
@@ -731,8 +703,14 @@ static bool search_all(struct sch_cycle *c, const struct sch_victim_search *sear
 		return false;
 	sch__cycle_line(c);
 	sch__remove_leaving(c, search->frees_limits ? SCH_FROM_NODES_AND_LIMITS : SCH_FROM_NODES);
+	bool may_get_licenses = !search->frees_limits || !sch__rare(search->who->job)->licenses ||
+				sch__find_license_victims(c, search, &with_licenses);
+
+	/* A job at its place in the queue may respect fewer plans than that test does. */
+	if (!may_get_licenses && search->scope->rights.goes_first && sch__takes_shortcuts(c->st))
+		return false;
 	if (search->with_room && c->st->node_count > first_count) {
-		if (search_cheapest_nodes(c, search, first_count, ret))
+		if (search_cheapest_nodes(c, search, first_count, &with_licenses, ret))
 			return true;
 		if (!search->needs_jobs_elsewhere)
 			return false;
