@@ -113,10 +113,10 @@ static bool may_gain_plan(struct sch_cycle *c, struct sch_queue *q, const struct
 	return plans_depend_on_age(c) || sch__may_have_free_nodes(c, q, job);
 }
 
-/* A row has the reason of one partition only. */
+/* A row has the reason of one partition only. A heterogeneous job may find a start at the end of any new plan. */
 static bool is_unchanged(const struct sch_cycle *c, const struct sch_job *job)
 {
-	return c->settled && job->reason != REASON_None && job->shape->part_count == 1;
+	return c->settled && job->reason != REASON_None && job->shape->part_count == 1 && !job->het_count;
 }
 
 /* Whether the head of Q, which is unchanged, needs a closer look, or another job of its class does. */
