@@ -36,6 +36,7 @@
 
 enum {
 	BUDGET = 30000,
+	FILLING_BUDGET = 10 * BUDGET,
 	GPUS = 8,
 	ACCOUNTS = 8,
 	USERS = 40,
@@ -101,7 +102,7 @@ struct bench {
 	bool is_flood; /* all drawn jobs are those of user0 */
 	bool is_steady;
 	size_t samples_max;
-	bool is_filling; /* that is not measured, and so needs no slices */
+	bool is_filling; /* that is not measured, and so needs no short slices */
 	bool has_lender; /* the last account has no drawn jobs */
 	struct sch_sim *sim;
 	struct sch_state *st;
@@ -539,6 +540,14 @@ static void time_trace(struct bench *b, const Mu__Decided *logged)
 	sch_state_free(basis);
 }
 
+/* Under the responsive policy, a slice can stop starting jobs. One without a budget would still try the whole queue. */
+static uint32_t budget_of(const struct bench *b)
+{
+	if (!b->is_filling)
+		return BUDGET;
+	return b->has[RESPONSIVE] ? FILLING_BUDGET : UINT32_MAX;
+}
+
 /* Decides until nothing is left. Preempted jobs leave at once. */
 static void settle(struct bench *b)
 {
@@ -547,7 +556,7 @@ static void settle(struct bench *b)
 		Mu__Event *e = NULL;
 
 		mu_arena_reset(&b->slice);
-		sch_decide(b->st, b->is_filling ? UINT32_MAX : BUDGET, &b->slice, &e);
+		sch_decide(b->st, budget_of(b), &b->slice, &e);
 		uint64_t nsec = cpu_nsec() - from;
 
 		b->longest_slice_nsec = MAX(b->longest_slice_nsec, nsec);
