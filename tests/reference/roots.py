@@ -10,7 +10,8 @@ from portable import cached, run
 SLURM_SUITE = "trixie"
 COMMON = ("systemd systemd-sysv dbus munge sssd-ldap libnss-sss slapd ldap-utils nfs-kernel-server autofs lmod openssh-server iproute2 "
           "procps python3 tmux mount passwd").split()
-SLURM = [*slurm_packages.CLUSTER, *slurm_packages.ACCOUNTING, "libpam-slurm-adopt", "apt"]
+# Muster needs GnuTLS, and the site's mirror has only Slurm's packages.
+SLURM = [*slurm_packages.CLUSTER, *slurm_packages.ACCOUNTING, "libpam-slurm-adopt", "apt", "libgnutls30t64"]
 DPKG_OPTIONS = ["force-unsafe-io", "path-exclude=/usr/share/locale/*"]
 
 
