@@ -168,9 +168,10 @@ static bool ends_with(const char *from, const char *end, const char *text)
 
 static bool is_command(const char *from, const char *end, const char *name)
 {
-	size_t len = strlen(name);
+	const char *slash = memrchr(from, '/', (size_t)(end - from));
+	const char *base = slash ? slash + 1 : from;
 
-	return ends_with(from, end, name) && (from + len == end || *(end - len - 1) == '/');
+	return (size_t)(end - base) == strlen(name) && ends_with(base, end, name);
 }
 
 static void take_command(struct place *place, const char *from, const char *end)

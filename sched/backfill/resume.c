@@ -280,8 +280,10 @@ static void keep_cpus(struct sch_cycle *c, const struct sch_job *job)
 {
 	for (uint32_t k = 0; k < sch__het_size(job); k++) {
 		const struct sch_job *component = sch__het_part(c->st, job, k);
-		bool is_new_victim =
-		    component && component->state == JOB_RUNNING && job->state == JOB_RUNNING;
+
+		if (!component)
+			continue;
+		bool is_new_victim = component->state == JOB_RUNNING && job->state == JOB_RUNNING;
 
 		if (!is_new_victim && !suspended_part(c, job, k))
 			continue;
