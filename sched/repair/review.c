@@ -345,6 +345,8 @@ static void review_waiting(struct review *r, const struct sch_node *n)
 
 		SCH_SET(next, needs_repair, false);
 		SCH_SET(next, tests, 0);
+	} else if (n->row->base_state == NODE_DOWN && n->row->flags & NODE_FLAG_POWERED_DOWN) {
+		give_up(r, n, "it is down and powered off");
 	} else if (is_lost_in_repair(r, n->row)) {
 		give_up(r, n, "it has not returned from its repair");
 	} else if (needs_repair(n->row)) {
