@@ -12,8 +12,9 @@ exec srun /site/container sh -c 'echo checkpoint >>$MUSTER_PROGRESS; exec sleep 
 
 
 def containers(site):
-    """Containers on two nodes meet through PMIx. The neighbors have the first two channels."""
-    out = site.output("ulimit -S -l 16; srun -N2 --gpus-per-node=2 /site/container sh -c " + shlex.quote(TASK), "alice")
+    """Containers on two nodes meet through PMIx. The neighbors have the first two channels. The quota is one home node."""
+    out = site.output("ulimit -S -l 16; srun --borrow=yes -N2 --gpus-per-node=2 /site/container sh -c " + shlex.quote(TASK),
+                      "alice")
     equal(out.splitlines(), ["0 0 0 0,1 unlimited channel3"] * 2, "PMIx, GPUs, locked memory and channels")
     equal(site.output(CHANNELS, host="n1"), "", "the host's channels")
     check(site.output("ssh n1 " + CHANNELS, "neighbor") in ("channel1", "channel2"), "an adopted login lacks its job's channel")
