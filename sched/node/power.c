@@ -12,7 +12,6 @@
 #include "sched/node/reboot.h"
 #include "sched/record/intern.h"
 #include "sched/record/released_options.h"
-#include "sched/state/conditions.h"
 #include "sched/state/digest.h"
 
 /* Reservations and plans change a node's state without asking for a review. */
@@ -272,15 +271,6 @@ static bool is_idle_too_long(struct review *r, struct sch_node *n)
 	       !(s->excludes_down && n->row->base_state == NODE_DOWN);
 }
 
-/* Whether a test or repair of the node waits for nothing that a person has ordered. */
-static bool is_due_for_test(const Mu__NodeRow *row)
-{
-	bool is_kept_out = row->base_state == NODE_DOWN || row->flags & NODE_FLAG_FAIL ||
-			   (row->flags & NODE_FLAG_DRAIN && !sch__drained_for(row));
-
-	return mu_repair_of(row)->phase == MU_PHASE(WAITING) && !is_kept_out && !mu_node_is_of_slurm(row);
-}
-
 static void start_phase(struct review *r, struct sch_node *n)
 {
 	struct sch_state *st = r->ev->st;
@@ -294,7 +284,7 @@ static void start_phase(struct review *r, struct sch_node *n)
 	if (flags & NODE_FLAG_POWER_DOWN && idle) {
 		start_suspend(r, n);
 	} else if (flags & NODE_FLAG_POWERED_DOWN) {
-		if (flags & NODE_FLAG_POWER_UP || sch__node_booting_jobs(n) || is_due_for_test(n->row))
+		if (flags & NODE_FLAG_POWER_UP || sch__node_booting_jobs(n))
 			start_resume(r, n);
 	} else if (flags & NODE_FLAG_POWERING_UP) {
 		return;

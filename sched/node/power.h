@@ -1,7 +1,7 @@
 /* sched/node/power.h: power saving.
  *
  *   up --(idle for SuspendTime, or POWER_DOWN)--> POWERING_DOWN --(SuspendTimeout)--> POWERED_DOWN
- *   POWERED_DOWN --(job, test, POWER_UP)-> POWERING_UP --(a new agent registers)--> up
+ *   POWERED_DOWN --(a job, or POWER_UP)--> POWERING_UP --(a new agent registers)--> up
  *                                                      --(ResumeTimeout)---------> DOWN+POWERED_DOWN
  *
  * A review in a Tick makes the transitions that are due, in time linear in the number of nodes, and stores

@@ -25,6 +25,11 @@ bool sch__repair_is_present(const Mu__NodeRow *row)
 	return row->base_state == NODE_IDLE && !(row->flags & away) && !row->health_checking && row->cpus;
 }
 
+bool sch__repair_is_off(const Mu__NodeRow *row)
+{
+	return row->flags & (NODE_FLAG_POWERED_DOWN | NODE_FLAG_POWERING_DOWN);
+}
+
 const char *sch__repair_condition(const Mu__NodeRow *row)
 {
 	const Mu__NodeCondition *condition = sch__condition(row);

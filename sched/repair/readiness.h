@@ -8,6 +8,8 @@
 bool sch__repair_is_taken_over(const Mu__NodeRow *row);
 /* Whether its agent is there, with a valid registration. */
 bool sch__repair_is_present(const Mu__NodeRow *row);
+/* Whether it is powered down, or on its way there. */
+bool sch__repair_is_off(const Mu__NodeRow *row);
 /* What it reports that keeps jobs away, or NULL. */
 const char *sch__repair_condition(const Mu__NodeRow *row);
 /* Whether it reports a fault of its hardware. GPUs that are starting or cannot be observed are none. */

@@ -107,6 +107,8 @@ void sch__repair_resumed(struct sch_ev *ev, struct sch_node *n)
 	Mu__NodeRepair next;
 
 	if (mu_repair_of(n->row)->phase == MU_PHASE(GIVEN_UP)) {
+		if (sch__repair_is_off(n->row)) /* No job can wake it before its test. */
+			n->row->flags |= NODE_FLAG_POWER_UP;
 		take_out(ev, n, MU_CAUSE(RESUME), "resumed by an operator");
 		return;
 	}

@@ -339,14 +339,16 @@ static void review_waiting(struct review *r, const struct sch_node *n)
 
 	if (finds_stuck_test(r, n))
 		return;
-	if (sch__condition_is_common(n->row) && (record->needs_repair || record->tests) && !n->test.job) {
+	/* Power saving spares a waiting node, so a person has ordered this, or the node has failed to boot. */
+	if (sch__repair_is_off(n->row) && !(n->row->flags & NODE_FLAG_POWER_UP)) {
+		give_up(r, n, "it is powered down");
+	} else if (sch__condition_is_common(n->row) && (record->needs_repair || record->tests) &&
+		   !n->test.job) {
 		Mu__NodeRepair *next =
 		    add_step(r, n, MU_CAUSE(EXCUSED), "many nodes have this fault", "to be tested");
 
 		SCH_SET(next, needs_repair, false);
 		SCH_SET(next, tests, 0);
-	} else if (n->row->base_state == NODE_DOWN && n->row->flags & NODE_FLAG_POWERED_DOWN) {
-		give_up(r, n, "it is down and powered off");
 	} else if (is_lost_in_repair(r, n->row)) {
 		give_up(r, n, "it has not returned from its repair");
 	} else if (needs_repair(n->row)) {
