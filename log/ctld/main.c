@@ -68,7 +68,7 @@ static const char USAGE[] =
     "  -s             change to the log file's directory or StateSaveLocation\n"
     "  -d, -r, -R     defaults: run in the background and recover all state\n"
     "  --systemd      as -D; readiness is reported if NOTIFY_SOCKET is set\n"
-    "  -t             validate the configuration, list what an upgrade needs, then exit\n"
+    "  -t             validate the configuration, then exit\n"
     "  --reload       apply this controller's file to the running cluster, and exit\n"
     "  --fetch-jwks   save the identity provider's keys in the jwks file, and exit\n"
     "  --check-jwks   only compare them; the exit status is 2 if they differ\n"
