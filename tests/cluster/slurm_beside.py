@@ -192,10 +192,11 @@ def real():
 
 
 def real_oldest():
-    """Runs Debian 12's Slurm 22.05, whose files are laid over a view of the host's."""
+    """Runs Debian 12's Slurm 22.05, whose files are laid over a view of the host's. The test needs the host's network to download it."""
     if platform.freedesktop_os_release().get("VERSION_CODENAME") != "bookworm":
         raise Skip("Slurm 22.05 needs a host with Debian 12")
     files = slurm_packages.unpack("slurm-bookworm", [*slurm_packages.CLUSTER, *slurm_packages.ACCOUNTING, "munge"])
+    isolation.enter_private_network()
     subprocess.run(["mount", "--mkdir", "--bind", "-o", "ro", "/", ROOT], check=True)
     subprocess.run(["mount", "-t", "overlay", "-o", "lowerdir=%s/usr:/usr" % files, "none", ROOT + "/usr"], check=True)
     # Its daemons resolve no name on a host that has only 127.0.0.1.

@@ -118,7 +118,7 @@ def test_import_refuses_unknown_slurm(t):
     equal((result.err.count("Ignoring obsolete option"), result.err.count("take care")), (1, 1), "the warnings")
 
 
-@test(sizes="full", seconds=300, prolog=False, build="plain")
+@test(sizes="full", seconds=300, prolog=False, build="plain", host="network")
 def test_move_real_oldest_look(t):
     with slurm_beside.real_oldest() as slurm:
         look(t, slurm)
@@ -155,7 +155,7 @@ def pilot(t, slurm):
     slurm.restart()
 
 
-@test(sizes="full", seconds=300, prolog=False)
+@test(sizes="full", seconds=300, prolog=False, host="network")
 def test_move_real_oldest_pilot(t):
     with slurm_beside.real_oldest() as slurm:
         pilot(t, slurm)
