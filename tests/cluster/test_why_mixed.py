@@ -1,6 +1,8 @@
 """muster why during a rolling upgrade: the commands and controllers of this release and of the previous one."""
 import json
 import os
+import re
+import time
 
 import upgrades
 from harness import USER, Cluster, Test, check, equal, test, wait_until
@@ -17,6 +19,8 @@ def answers(c: Cluster, build: str, jobs: list[int], moment: str) -> list[object
         del reply["meta"]
         for name in ("steps", "step_count"):
             reply["story"].pop(name, None)
+        for share in reply["story"].get("shares", []):  # The releases word these differently, but must name the same jobs.
+            share["text"] = re.findall(r"job \d+", share["text"] or "")
         check("in total" in why(job, "--verbose"), "the verbose text of job %d lacks its wait", job)
         found += [why(job), reply]
     return found
@@ -44,6 +48,8 @@ def test_why_between_releases(t: Test) -> None:
     jobs = [running, submit("-N2", "--exclusive"), submit("-t60"), submit("-wn3"), submit("-H"),
             submit("-dafterok:%d" % running, "--begin=now+10minutes")]
     wait_until("the reasons", 60, lambda: {"Resources", "Priority"} <= set(c.run("squeue", "-ho%r").ok().out.split()))
+    time.sleep(2)  # A wait of under a second has no shares.
+    c.run("scontrol", "update", "nodename=n3", "comment=later").ok()
     moment = c.run("squeue", "--as-of").ok().out.split()[-1]
     expected = answers(c, old, jobs, moment)
     check("is expected to start at" in str(expected[2]), "the first pending job has no start: %s", expected[2])
