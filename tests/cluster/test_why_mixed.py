@@ -53,6 +53,8 @@ def test_why_between_releases(t: Test) -> None:
     moment = c.run("squeue", "--as-of").ok().out.split()[-1]
     expected = answers(c, old, jobs, moment)
     check("is expected to start at" in str(expected[2]), "the first pending job has no start: %s", expected[2])
+    shares = [share for reply in expected[3::2] for share in reply["story"]["shares"]]
+    check(any(share["text"] for share in shares), "no share of a wait names a job: %s", shares)
     equal(without_additions(answers(c, new, jobs, moment), expected), expected, "the new command with the previous controller")
     upgrades.upgrade(c, "c1", new)
     upgraded = answers(c, old, jobs, moment)
