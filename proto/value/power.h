@@ -32,6 +32,7 @@ enum mu_power_mark {
 	MU_POWER_REBOOTING = 1 << 8,	  /* a reboot was issued, for an operator or for a job */
 	MU_POWER_AGENT_REBOOTS = 1 << 9,  /* the node's agent runs RebootProgram */
 	MU_POWER_STAYS_DOWN = 1 << 10,	  /* it is down for another reason than its reboot */
+	MU_POWER_DOWN_ON_IDLE = 1 << 11,  /* only PowerDownOnIdle asks for POWER_DOWN */
 };
 
 #endif

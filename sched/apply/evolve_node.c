@@ -400,7 +400,7 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 		sch__gpus_registered(ev, n, r, fault, was_faulty);
 	else if (fault)
 		drain_for_gpus_at_once(ev, n, fault);
-	sch__repair_registered(ev, n, (rebooted || (restarted && r->booted)) && !was_powered_up);
+	sch__repair_registered(ev, n, rebooted || (restarted && r->booted), was_powered_up);
 	release_unstarted(ev, n, r);
 	sch__boots_note_rival(ev, n);
 	continue_booting_jobs(ev, n);

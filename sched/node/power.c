@@ -217,7 +217,7 @@ static void abandon(struct review *r, struct sch_node *n)
 		return;
 	n->row->flags &= ~(uint32_t)(off | NODE_FLAG_POWER_UP | NODE_FLAG_POWER_DOWN);
 	sch__power_undrain(n);
-	sch__power_mark(n, 0, MU_POWER_FORCED | MU_POWER_SUSPEND_FAILED);
+	sch__power_mark(n, 0, MU_POWER_FORCED | MU_POWER_SUSPEND_FAILED | MU_POWER_DOWN_ON_IDLE);
 	if (was_off && n->row->base_state == NODE_IDLE)
 		n->row->base_state = NODE_UNKNOWN;
 	sch__node_settle_reason(r->ev, n);
@@ -248,6 +248,11 @@ static void end_phase(struct review *r, struct sch_node *n)
 	}
 }
 
+static bool is_spared_for_repair(const Mu__NodeRow *row)
+{
+	return mu_repair_hold(row) && row->repair->phase != MU_PHASE(GIVEN_UP);
+}
+
 static bool is_idle_too_long(struct review *r, struct sch_node *n)
 {
 	const struct sch_power_settings *s = &r->settings;
@@ -260,7 +265,7 @@ static bool is_idle_too_long(struct review *r, struct sch_node *n)
 	    n->row->last_busy_usec > n->row->power_usec ? n->row->last_busy_usec : n->row->power_usec;
 	if (n->hold_count && n->row->reason_usec > since) /* It was busy until it went down. */
 		since = n->row->reason_usec;
-	if (mu_repair_hold(n->row) && n->row->repair->phase != MU_PHASE(GIVEN_UP))
+	if (is_spared_for_repair(n->row))
 		return false;
 	if (n == r->needed || mu_node_is_of_slurm(n->row) || !has_passed(r, n, since, SCH_SUSPEND_TIME))
 		return false;
@@ -366,6 +371,23 @@ void sch__power_review(struct sch_ev *ev, bool fencing, const struct sch_node_ef
 
 /* ---- jobs ---- */
 
+static void request_power_down_on_idle(const struct sch_state *st, struct sch_node *n)
+{
+	if (!(n->row->flags & NODE_FLAG_POWER_DOWN) && sch__since(st, SCH_LEVEL_NODE_REPAIRS))
+		sch__power_mark(n, MU_POWER_DOWN_ON_IDLE, 0);
+	n->row->flags |= NODE_FLAG_POWER_DOWN;
+}
+
+void sch__power_follow_repair(struct sch_node *n)
+{
+	if (!(n->row->power_marks & MU_POWER_DOWN_ON_IDLE))
+		return;
+	if (is_spared_for_repair(n->row))
+		n->row->flags &= ~(uint32_t)NODE_FLAG_POWER_DOWN;
+	else
+		n->row->flags |= NODE_FLAG_POWER_DOWN;
+}
+
 void sch__power_job_started(struct sch_ev *ev, struct sch_job *j, const struct sch_part *p)
 {
 	struct sch_state *st = ev->st;
@@ -379,7 +401,7 @@ void sch__power_job_started(struct sch_ev *ev, struct sch_job *j, const struct s
 		struct sch_node *n = j->run->alloc[i].node;
 
 		if (down_after)
-			n->row->flags |= NODE_FLAG_POWER_DOWN;
+			request_power_down_on_idle(st, n);
 		if (reboot && !(n->row->flags & MU_NODE_OFF))
 			sch__power_mark(n, MU_POWER_JOB_REBOOT, 0);
 		sch__node_changed(st, n);

@@ -24,6 +24,9 @@ void sch__power_review(struct sch_ev *ev, bool fencing, const struct sch_node_ef
 /* J has just been given its nodes in partition P. Requests what they must do for it. */
 void sch__power_job_started(struct sch_ev *ev, struct sch_job *j, const struct sch_part *p);
 
+/* The repair record of N has changed. PowerDownOnIdle waits until N is back in service or given up. */
+void sch__power_follow_repair(struct sch_node *n);
+
 /* Whether all nodes of J are ready for it to begin. */
 bool sch__power_job_can_begin(const struct sch_state *st, const struct sch_job *j);
 

@@ -89,6 +89,7 @@ static void request_power_down(struct sch_ev *ev, struct sch_node *n, enum reque
 	if (replaces && n->row->flags & NODE_FLAG_DRAIN)
 		sch__power_mark(n, MU_POWER_DRAINED, 0);
 	n->row->flags |= NODE_FLAG_POWER_DOWN;
+	sch__power_mark(n, 0, MU_POWER_DOWN_ON_IDLE);
 	if (request != DOWN) {
 		sch__power_drain(ev->st, n);
 		if (!n->row->reason && !(replaces && request == DOWN_FORCE))

@@ -5,6 +5,7 @@
 #include "proto/value/repair.h"
 #include "sched/fault/drain.h"
 #include "sched/job/node_test.h"
+#include "sched/node/power.h"
 #include "sched/node/reason.h"
 #include "sched/node/reboot.h"
 #include "sched/record/handlers.h"
@@ -46,6 +47,7 @@ static void store(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRepair *n
 	if (old)
 		mu__node_repair__free_unpacked(old, NULL);
 	follow_own_drain(ev, n);
+	sch__power_follow_repair(n);
 	sch__node_changed(ev->st, n);
 }
 
@@ -71,16 +73,19 @@ static void take_out(struct sch_ev *ev, struct sch_node *n, Mu__NodeRepair__Caus
 	store(ev, n, &next);
 }
 
-void sch__repair_registered(struct sch_ev *ev, struct sch_node *n, bool has_rebooted)
+void sch__repair_registered(struct sch_ev *ev, struct sch_node *n, bool has_booted, bool was_off)
 {
+	bool is_given_up = mu_repair_of(n->row)->phase == MU_PHASE(GIVEN_UP);
+
 	if (!sch__since(ev->st, SCH_LEVEL_NODE_REPAIRS))
 		return;
 	if (!mu_repair_hold(n->row) && !mu_repair_settings(sch__conf(ev->st)).test)
 		return;
 	/* A node that stays down gets no test, so it still needs a person. */
-	if (mu_repair_of(n->row)->phase == MU_PHASE(GIVEN_UP) && n->row->base_state == NODE_DOWN)
+	if (is_given_up && n->row->base_state == NODE_DOWN)
 		return;
-	if (has_rebooted)
+	/* Power saving boots nodes all the time, but only a person powers up one that was given up. */
+	if (has_booted && (!was_off || is_given_up))
 		take_out(ev, n, MU_CAUSE(BOOT), "rebooted");
 	if (sch__repair_has_fault(n->row))
 		take_out(ev, n, MU_CAUSE(FAULT), sch__gpu_hold(n->row));
@@ -106,6 +111,8 @@ void sch__repair_resumed(struct sch_ev *ev, struct sch_node *n)
 {
 	Mu__NodeRepair next;
 
+	if (n->row->power_marks & (MU_POWER_RUN_SUSPEND | MU_POWER_RUN_RESUME_FAIL))
+		return; /* Such programs resume the nodes that they have switched off. */
 	if (mu_repair_of(n->row)->phase == MU_PHASE(GIVEN_UP)) {
 		if (sch__repair_is_off(n->row)) /* No job can wake it before its test. */
 			n->row->flags |= NODE_FLAG_POWER_UP;

@@ -7,8 +7,8 @@
 
 #include "sched/record/state.h"
 
-/* N has registered. HAS_REBOOTED: with a new boot, and not for a job or by power saving. */
-void sch__repair_registered(struct sch_ev *ev, struct sch_node *n, bool has_rebooted);
+/* N has registered. HAS_BOOTED: with a new boot. WAS_OFF: it was powered down, or powering up. */
+void sch__repair_registered(struct sch_ev *ev, struct sch_node *n, bool has_booted, bool was_off);
 
 /* Admission of an operator's resume of N, which may be NULL. One that is already in flight leaves the repair as it is. */
 int sch__repair_check_resume(const struct sch_node *n, struct mu_err *err);
