@@ -19,7 +19,8 @@ Version: 1
 Release: 1
 Summary: What the host has
 License: none
-Provides: /bin/sh, libc.so.6(GLIBC_2.34)(64bit), libmunge.so.2()(64bit), libpam.so.0()(64bit), gzip, munge, shadow-utils, tar, util-linux
+Provides: /bin/sh, gzip, munge, shadow-utils, tar, util-linux
+Provides: libc.so.6(GLIBC_2.34)(64bit), libgnutls.so.30()(64bit), libmunge.so.2()(64bit), libpam.so.0()(64bit)
 %description
 %files
 """
