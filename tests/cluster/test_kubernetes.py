@@ -155,7 +155,9 @@ def install(site):
     host.path("/srv/values.json").write_text(json.dumps(VALUES))
     check_values(host)
     site.add_volumes(5)
-    host.run("tar -xf released.tar && " + (HELM % "install").replace("./chart", "./deploy/helm/muster"), timeout=1000).ok()
+    # The image is this release's, whose muster-web needs an option to listen on the network as the released one does.
+    command = (HELM % "install").replace("./chart", "./deploy/helm/muster") + " --set 'web.args={--behind-tls-proxy}'"
+    host.run("tar -xf released.tar && " + command, timeout=1000).ok()
 
 
 def run_first_job(lab):
@@ -212,7 +214,8 @@ def change_values(lab):
     lab.host.path("/srv/values.json").write_text(json.dumps(training_values(lab.host.path("/srv/key.pub").read_text().strip())))
     lab.host.run(HELM % "upgrade" + " --set controller.replicas=5").refused("cannot change")
     before = {name: pod["metadata"]["uid"] for name, pod in lab.pods().items() if "controller" in name}
-    lab.host.run(HELM % "upgrade" + " --set config=MCSPlugin=mcs/user", timeout=1000).refused("pre-upgrade")
+    lab.host.path("/srv/refused.conf").write_text(CONFIG + "MCSPlugin=mcs/user\n")
+    lab.host.run(HELM % "upgrade" + " --set-file config=refused.conf", timeout=1000).refused("pre-upgrade")
     check("MCSPlugin=mcs/user" in lab.host.run("kubectl logs job/lab-check").ok().out, "the check does not name the setting")
     equal({name: lab.pods()[name]["metadata"]["uid"] for name in before}, before, "the controllers' pods after the refusal")
     lab.host.run(HELM % "upgrade", timeout=1000).ok()
