@@ -330,8 +330,13 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 		sch__checkpoint_record(ev->st, j, e->checkpoint_sec, ev->now);
 	if (e->outcome->trials)
 		sch__recovery_set_trials(&j->run->recovery, e->outcome->trials);
+	/* Another node's report may have been applied since the leader judged this one. */
+	int64_t steps_end_usec = sch__since(ev->st, SCH_LEVEL_ENCLOSED_STEPS)
+				     ? sch__steps_end_usec(ev->st, j, e, e->outcome->basis)
+				     : e->outcome->steps_end_usec;
+
 	store_outcome(ev, j, n, e);
-	enclose_steps(ev, j, e->outcome->steps_end_usec);
+	enclose_steps(ev, j, steps_end_usec);
 	struct sch_alloc *a = sch__alloc_on(j, e->attempt, n);
 
 	if (!a)

@@ -692,19 +692,24 @@ static int64_t varint_value(const struct mu_pb_field *field)
 	return (int64_t)value;
 }
 
-static int64_t step_last_usec(const struct sch_step *s)
+static int64_t step_last_usec(const struct sch_state *st, const struct sch_step *s)
 {
 	struct mu_view rest = {s->bytes, s->len};
 	struct mu_pb_field field;
 	int64_t usec = 0;
+	bool has_lost_srun = false, has_parts = false;
 
 	while (mu_pb_next(&rest, &field)) {
 		if (field.number == PB_StepRow_start_usec || field.number == PB_StepRow_end_usec)
 			usec = MU_MAX(usec, varint_value(&field));
-		if (field.number == PB_StepRow_srun_lost && varint_value(&field))
-			return 0;
+		if (field.number == PB_StepRow_srun_lost)
+			has_lost_srun = varint_value(&field);
+		if (field.number == PB_StepRow_result_of_parts)
+			has_parts = varint_value(&field);
 	}
-	return usec;
+	bool is_guess = has_lost_srun && !(has_parts && sch__since(st, SCH_LEVEL_ENCLOSED_STEPS));
+
+	return is_guess ? 0 : usec;
 }
 
 int64_t sch__steps_last_usec(const struct sch_state *st, const struct sch_job *j)
@@ -716,7 +721,7 @@ int64_t sch__steps_last_usec(const struct sch_state *st, const struct sch_job *j
 	const struct sch_step *s = mu_map_seek(&st->steps, key, sizeof key, 0, NULL, NULL);
 
 	while (s && s->job == j->id && s->attempt == j->attempt) {
-		int64_t step_usec = s->step == MU_STEP_EXTERN ? 0 : step_last_usec(s);
+		int64_t step_usec = s->step == MU_STEP_EXTERN ? 0 : step_last_usec(st, s);
 
 		usec = MU_MAX(usec, step_usec);
 		sch__step_key(key, j->id, j->attempt, s->step);

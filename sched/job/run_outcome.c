@@ -317,21 +317,6 @@ static void judge_run(const struct inquiry *q, Mu__RunOutcome *outcome)
 	SCH_SET(outcome, node_cause, node_cause(q));
 }
 
-/* When the last step ended. Steps outlast the signal that ends their job by up to KillWait. The first node does not repeat
- * those that it has already reported. A job without steps has its start here. 0: unknown. */
-static int64_t steps_end_usec(const struct inquiry *q)
-{
-	const Mu__AttemptEnded *report = q->report;
-	int64_t usec = report->batch ? sch__steps_last_usec(q->st, q->job) : 0;
-
-	for (size_t i = 0; i < report->n_step; i++)
-		if (report->step[i]->step != MU_STEP_EXTERN && !report->step[i]->srun_lost)
-			usec = MU_MAX(usec, report->step[i]->end_usec);
-	for (size_t i = 0; i < report->n_part; i++)
-		usec = MU_MAX(usec, report->part[i]->end_usec);
-	return report->batch && !usec ? q->job->start_usec : usec;
-}
-
 /* ---- the batch step ---- */
 
 /* The state that the cause of the run gives to a script whose node had not heard of it, or 0. */
@@ -400,9 +385,7 @@ void sch_add_outcome(const struct sch_state *st, Mu__Event *event, struct mu_are
 	if (q.job && q.job->run) {
 		keep_result_of_holder(st, q.job, report);
 		judge_run(&q, &outcome);
-		/* Until the script's end is judged, the job's End must stay the time of the signal. */
-		if (basis.allocated && !basis.lost && (report->batch || q.job->run->alloc[0].confirmed))
-			SCH_SET(&outcome, steps_end_usec, steps_end_usec(&q));
+		SCH_SET(&outcome, steps_end_usec, sch__steps_end_usec(st, q.job, report, &basis));
 		if (report->batch)
 			judge_batch_step(&q, &outcome);
 		sch__add_verdict(st, q.job, report, arena, &outcome);

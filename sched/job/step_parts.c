@@ -32,17 +32,28 @@ void sch__step_enclose_part(struct sch_ev *ev, struct sch_job *j, uint32_t attem
 	sch__step_put(ev->st, j, attempt, row);
 }
 
+/* When PART ended, if that counts for its step; otherwise 0. A node that was given up may have run on for long. */
+static int64_t counted_end_usec(const struct sch_ev *ev, const Mu__RunOutcome *outcome,
+				const Mu__StepRow *part)
+{
+	if (!outcome)
+		return 0;
+	if (!sch__since(ev->st, SCH_LEVEL_ENCLOSED_STEPS))
+		return outcome->steps_end_usec ? part->end_usec : 0;
+	return outcome->basis->allocated && !outcome->basis->lost ? MU_MIN(part->end_usec, ev->now) : 0;
+}
+
 static void merge_part(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *report,
 		       const Mu__StepRow *part)
 {
 	uint32_t attempt = report->attempt;
-	bool is_timed = part->end_usec && report->outcome && report->outcome->steps_end_usec;
+	int64_t end_usec = counted_end_usec(ev, report->outcome, part);
 	Mu__StepRow *row = sch__step_row(ev->st, j, attempt, part->step, ev->arena);
 
 	if (!row || !row->srun_lost)
 		return;
-	if (is_timed && (!row->result_of_parts || part->end_usec > row->end_usec))
-		SCH_SET(row, end_usec, MU_MAX(part->end_usec, row->start_usec));
+	if (end_usec && (!row->result_of_parts || end_usec > row->end_usec))
+		SCH_SET(row, end_usec, MU_MAX(end_usec, row->start_usec));
 	if (!row->result_of_parts) {
 		SCH_SET(row, result_of_parts, true);
 		SCH_SET(row, exit_code, 0);
@@ -72,4 +83,22 @@ void sch__steps_store(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnd
 		merge_part(ev, j, report, report->part[i]);
 		sch__step_enclose_part(ev, j, report->attempt, report->part[i]);
 	}
+}
+
+/* Steps outlast the signal that ends their job by up to KillWait. The first node does not repeat those that it has
+ * already reported. */
+int64_t sch__steps_end_usec(const struct sch_state *st, const struct sch_job *j,
+			    const Mu__AttemptEnded *report, const Mu__RunBasis *basis)
+{
+	/* Until the script's end is judged, the job's End must stay the time of the signal. */
+	if (!basis->allocated || basis->lost || !(report->batch || j->run->alloc[0].confirmed))
+		return 0;
+	int64_t usec = report->batch ? sch__steps_last_usec(st, j) : 0;
+
+	for (size_t i = 0; i < report->n_step; i++)
+		if (report->step[i]->step != MU_STEP_EXTERN && !report->step[i]->srun_lost)
+			usec = MU_MAX(usec, report->step[i]->end_usec);
+	for (size_t i = 0; i < report->n_part; i++)
+		usec = MU_MAX(usec, report->part[i]->end_usec);
+	return report->batch && !usec ? j->start_usec : usec;
 }

@@ -13,6 +13,11 @@ void sch__steps_store(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnd
 /* PART says when the tasks of a step ended on one node. If srun was killed, the step ends no earlier. */
 void sch__step_enclose_part(struct sch_ev *ev, struct sch_job *j, uint32_t attempt, const Mu__StepRow *part);
 
+/* When the last step ended, by REPORT and the stored steps. A job without steps has its start here. 0: unknown.
+ * Applying the report uses it, so a change needs a new feature version. */
+int64_t sch__steps_end_usec(const struct sch_state *st, const struct sch_job *j,
+			    const Mu__AttemptEnded *report, const Mu__RunBasis *basis);
+
 /* A copy of the stored row in ARENA, or NULL. */
 Mu__StepRow *sch__step_row(const struct sch_state *st, const struct sch_job *j, uint32_t attempt,
 			   uint32_t step, struct mu_arena *arena);

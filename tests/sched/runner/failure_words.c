@@ -144,6 +144,10 @@ bool act_step(struct story *s, char **word)
 	} else if (!started || strcmp(started, "no") != 0) {
 		SET(step, tasks_started, true);
 	}
+	if (story_value(word, "orphaned")) {
+		SET(step, srun_lost, true);
+		SET(step, start_usec, job->start_usec);
+	}
 	step->node_list = mu_arena_strdup(&s->arena, nodes ? nodes : job->node_list);
 	mu__steps_reported__init(report);
 	report->has_job = report->has_attempt = 1;
@@ -287,4 +291,12 @@ const char *story_step_state(struct story *s, const Mu__JobRow *job, uint32_t id
 	    sch__step_row(s->h.st, sch__job(s->h.st, job->id), job->attempt, id, &s->arena);
 
 	return step ? mu_job_state_long(step->state) : "none";
+}
+
+int64_t story_step_end_usec(struct story *s, const Mu__JobRow *job, uint32_t id)
+{
+	const Mu__StepRow *step =
+	    sch__step_row(s->h.st, sch__job(s->h.st, job->id), job->attempt, id, &s->arena);
+
+	return step ? step->end_usec : 0;
 }

@@ -25,5 +25,7 @@ bool act_result(struct story *s, char **word);
 
 /* The stored state of a step of the latest run, or "none". */
 const char *story_step_state(struct story *s, const Mu__JobRow *job, uint32_t id);
+/* Its stored end, or 0. */
+int64_t story_step_end_usec(struct story *s, const Mu__JobRow *job, uint32_t id);
 
 #endif

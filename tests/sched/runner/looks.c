@@ -127,6 +127,8 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		return story_step_state(s, j, MU_STEP_BATCH);
 	if (strcmp(key, "firststep") == 0)
 		return story_step_state(s, j, 0);
+	if (strcmp(key, "firststepend") == 0)
+		return relative(s, story_step_end_usec(s, j, 0));
 	if (strcmp(key, "borrowing") == 0)
 		return story_is_borrowing(s, j->id) ? "yes" : "no";
 	const struct {

@@ -1,5 +1,7 @@
-/* tests/sched/runner/race_words.c: the scenario command `race`, which lets a request commit between a decision's basis
- * and the decision. */
+/* tests/sched/runner/race_words.c: the scenario commands `race` and `commit`, which let a request commit between the
+ * basis of a decision or an outcome and its event. */
+#include "proto/schema/pb.h"
+#include "sched/outcome.h"
 #include "tests/sched/runner/story.h"
 
 bool act_race(struct story *s, char **word)
@@ -25,4 +27,25 @@ bool act_race(struct story *s, char **word)
 	if (!story_run_words(s, word, count))
 		return false;
 	return !h_apply_bytes(&s->h, bytes, len) || wrong(s, "the decision was void: %s", s->h.verdict.text);
+}
+
+bool story_delay_report(struct story *s, Mu__Event *e)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
+
+	sch_add_outcome(s->h.st, e, &s->arena);
+	mu_pb_pack(&e->base, &packed);
+	s->delayed = (struct mu_view){mu_arena_dup(&s->arena, packed.data, packed.len), packed.len};
+	return true;
+}
+
+bool act_commit(struct story *s, char **word)
+{
+	struct mu_view event = s->delayed;
+
+	if (!event.len)
+		return wrong(s, "no report is delayed");
+	s->delayed = (struct mu_view){0};
+	return !h_apply_bytes(&s->h, event.data, event.len) ||
+	       wrong(s, "the report was void: %s", s->h.verdict.text);
 }

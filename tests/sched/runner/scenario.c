@@ -719,7 +719,7 @@ static bool report(struct story *s, uint32_t job, const char *node, char **word,
 	}
 	e->author = story_author(s, word);
 	e->author->node = a->node;
-	return story_ask(s, e);
+	return flag(word, "delayed") ? story_delay_report(s, e) : story_ask(s, e);
 }
 
 static bool act_end(struct story *s, char **word)
@@ -938,6 +938,7 @@ static const struct {
     {"slices", act_slices, false},
     {"decide", act_decide, false},
     {"race", act_race, false},
+    {"commit", act_commit, false},
     {"leader", act_leader, false},
     {"extend", act_extend, true},
     {"heard", act_heard, false},

@@ -25,6 +25,7 @@ struct story {
 	struct agents *agents;
 	struct checks *checks;
 	struct node_test *node_tests; /* by the number of the node; may be NULL */
+	struct mu_view delayed;	      /* a packed report that has its outcome and is not yet applied */
 	bool shows_ends;
 	uint32_t tested_job; /* these two: the last answer to would=-1, for `answers` */
 	int64_t tested_usec;
@@ -48,6 +49,8 @@ bool story_ask(struct story *s, Mu__Event *e);
 uint32_t story_job(struct story *s, const char *name); /* 12, or of 12_3 the id of its own; 0: none */
 /* race_words.c */
 bool act_race(struct story *s, char **word);
+bool story_delay_report(struct story *s, Mu__Event *e);
+bool act_commit(struct story *s, char **word);
 /* work_words.c */
 bool act_slices(struct story *s, char **word);
 /* As story_ask. The event must have the same effect on a controller that has just restarted. */
