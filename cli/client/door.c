@@ -27,6 +27,14 @@ bool cli_door_local(struct cli *c, const char *node)
 	return access(mu_arena_printf(&c->arena, "%s/agent.%s.sock", c->conf.run_dir, node), F_OK) == 0;
 }
 
+/* When the run of JOB started that this command belongs to; 0 outside JOB. */
+static int64_t own_start_sec(uint32_t job)
+{
+	const char *own_job = getenv("SLURM_JOB_ID"), *start = getenv("SLURM_JOB_START_TIME");
+
+	return own_job && start && strtoul(own_job, NULL, 10) == job ? strtoll(start, NULL, 10) : 0;
+}
+
 int cli_job_ask(struct cli *c, struct cli_job *j, uint32_t until, uint32_t wait_msec, struct mu_err *err)
 {
 	Mu__Request request = MU__REQUEST__INIT;
@@ -39,6 +47,8 @@ int cli_job_ask(struct cli *c, struct cli_job *j, uint32_t until, uint32_t wait_
 	ask.wait_msec = wait_msec;
 	ask.until = until;
 	ask.want_key = 1;
+	ask.start_sec = own_start_sec(j->job);
+	ask.has_start_sec = ask.start_sec > 0;
 	request.ask_case = MU__REQUEST__ASK_WAIT;
 	request.wait = &ask;
 	rc = cli_ask_within(c, &request, wait_msec + 15000, &reply, err);

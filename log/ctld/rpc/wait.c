@@ -103,12 +103,16 @@ static bool wait_over(struct ctl *c, const struct wait *w)
 }
 
 /* Whether JOB, which may be NULL, could be older than what the caller knows. A job's own srun would fail on hearing
- * that the job does not exist or has not started. */
+ * that the job does not exist or has not started, or on hearing about an earlier run. */
 static bool may_be_outdated(const struct ctl *c, const struct ctl_req *req, const Mu__JobRow *job)
 {
+	const Mu__WaitAsk *ask = req->request->wait;
+
 	if (req->pos)
 		return sch_pos(c->st) < req->pos;
-	return !job || (job->state == JOB_PENDING && !req->request->wait->wait_msec);
+	if (!job || (job->start_usec - job->start_moved_usec) / 1000000 < ask->start_sec)
+		return true;
+	return job->state == JOB_PENDING && !ask->wait_msec;
 }
 
 /* A job that an earlier release admitted has its values of --export. */
