@@ -36,6 +36,7 @@ CRASH_SIGNALS = (signal.SIGILL, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, si
 CRASH_REPORT = re.compile(r"AddressSanitizer|LeakSanitizer|runtime error:|Assertion `")
 # The last form is how local-cluster's supervisor logs a daemon's death by a signal.
 CRASH_IN_LOG = re.compile(CRASH_REPORT.pattern + r"|SIGSEGV|SIGABRT|^\[\d+\] \S+ ended with -(%s)$" % "|".join("%d" % s for s in CRASH_SIGNALS))
+LINES_BEFORE_CRASH = 30  # A daemon prints its stack before the supervisor logs its death.
 
 
 def load_local_cluster():
@@ -447,9 +448,11 @@ class Cluster:
         where = os.path.join(self.dir, "log")
         for name in sorted(os.listdir(where)) if os.path.isdir(where) else []:
             with open(os.path.join(where, name), errors="replace") as f:
-                for line in f:
-                    if CRASH_IN_LOG.search(line):
-                        found.append("%s: %s" % (name, line.rstrip()))
+                lines = f.read().splitlines()
+            for number, line in enumerate(lines):
+                if CRASH_IN_LOG.search(line):
+                    before = "".join("\n    " + text[:300] for text in lines[max(0, number - LINES_BEFORE_CRASH):number])
+                    found.append("%s: %s%s" % (name, line, before and ", after these lines:" + before))
         return found
 
 
