@@ -4,6 +4,7 @@
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 
 static const struct {
@@ -28,8 +29,16 @@ static void note_failure(void)
 	    dlerror());
 }
 
+static void await_load(void)
+{
+	(void)tls_library_load(NULL);
+}
+
+/* At exit, the library's destructor frees state that other threads may still use. A second initialization, which is
+ * never undone, prevents that. So exit() must also wait until a load has got that far. */
 static void load_gnutls(void)
 {
+	(void)atexit(await_load);
 	void *handle = dlopen("libgnutls.so.30", RTLD_LAZY | RTLD_LOCAL);
 
 	if (!handle) {
@@ -45,6 +54,7 @@ static void load_gnutls(void)
 		}
 		memcpy((char *)&library + functions[i].offset, (const void *)&function, sizeof function);
 	}
+	(void)library.global_init(); /* After a failure, each use fails with its own message. */
 }
 
 const struct tls_library *tls_library_load(struct mu_err *err)

@@ -20,6 +20,7 @@
 	X(certificate_type_get2)            \
 	X(credentials_set)                  \
 	X(deinit)                           \
+	X(global_init)                      \
 	X(handshake)                        \
 	X(handshake_set_timeout)            \
 	X(init)                             \

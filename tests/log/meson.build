@@ -12,6 +12,7 @@ test('time rule', executable('test_time_rule', 'ctld/time_rule.c', '../../log/ct
 test('stamp', executable('test_stamp', 'ctld/stamp.c', '../../log/ctld/runtime/stamp.c', include_directories: root_inc), suite: 'log')
 test('stream', executable('test_stream', 'net/stream_table.c', dependencies: wire_dep, include_directories: root_inc), suite: 'log', timeout: 120)
 test('tls', executable('test_tls', 'net/tls.c', dependencies: [wire_dep, criterion_dep]), suite: 'log')
+test('tls at exit', executable('test_tls_at_exit', 'net/tls_at_exit.c', dependencies: [wire_dep]), suite: 'log')
 test('cipher', executable('test_cipher', 'net/cipher_table.c', dependencies: [wire_dep, criterion_dep]), suite: 'log')
 test('x11-link', executable('test_x11_link', 'net/x11_link.c', dependencies: [wire_dep, criterion_dep]), suite: 'log')
 test('wire-page', executable('test_wire_page', 'net/wire_page.c', '../../log/net/metrics_server.c',
