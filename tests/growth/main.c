@@ -19,6 +19,7 @@
 enum {
 	FACTOR = 10,
 	GROWING_RATIO = 15,
+	SEARCH_TIME_RATIO = 30,
 	FLAT_RATIO = 3, /* deeper trees and colder caches cost something */
 	REPEATS = 10,	/* a cost is too high if it is so each time */
 	COLUMNS = SIZES + 1,
@@ -145,9 +146,17 @@ static uint64_t noise_of(const struct cell *cell)
 	return meter_noise(cell->large.faults - MIN(cell->usual.faults, cell->large.faults));
 }
 
+/* A search passes over a copy of the whole state many times, and only the usual one fits the processor's caches. */
+static unsigned growing_ratio(const struct line *line)
+{
+	bool searches = line->is_query && line->row->grows == EVERY_SIZE;
+
+	return searches && meter_counts_time() ? SEARCH_TIME_RATIO : GROWING_RATIO;
+}
+
 static uint64_t allowed_total(const struct line *line, unsigned column)
 {
-	unsigned ratio = may_grow(line, column) ? GROWING_RATIO : FLAT_RATIO;
+	unsigned ratio = may_grow(line, column) ? growing_ratio(line) : FLAT_RATIO;
 
 	return ratio * line->cell[column].usual.total + noise_of(&line->cell[column]);
 }

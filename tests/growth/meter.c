@@ -55,6 +55,11 @@ uint64_t meter_read(void)
 	return instructions;
 }
 
+bool meter_counts_time(void)
+{
+	return counter < 0;
+}
+
 const char *meter_unit(void)
 {
 	return counter < 0 ? "microseconds of thread CPU time" : "thousands of instructions";

@@ -2,12 +2,14 @@
 #ifndef TESTS_GROWTH_METER_H
 #define TESTS_GROWTH_METER_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Counts instructions if the machine has a counter for them, and CPU time otherwise. A forked child calls it again. */
 void meter_open(void);
 /* Instructions or nanoseconds since an arbitrary moment. */
 uint64_t meter_read(void);
+bool meter_counts_time(void);
 /* The name of a thousand units. */
 const char *meter_unit(void);
 /* The thread's page faults so far. */
