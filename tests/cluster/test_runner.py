@@ -12,7 +12,7 @@ COPIED = ["tests/run", "tests/runner.py", "tests/sizes", "tests/lint/lint.py", "
 FILES = {
     ".gitignore": "/build*\n/state\n",
     "meson.build": """project('small', 'c')
-foreach name, suite : {'style': ['lint', 'plain'], 'sums': [], 'model': ['plain']}
+foreach name, suite : {'style': ['lint', 'plain'], 'sums': [], 'walks': ['costly'], 'model': ['plain']}
   test(name, find_program('note'), args: name, suite: suite)
 endforeach
 """,
@@ -30,7 +30,7 @@ for name, sizes in ("hello", "fast ci full"), ("upgrade", "ci full"), ("page", "
     **dict.fromkeys(["tests/needs", "tests/allowed-skips", "tests/lint/exempt", "state/started"], ""),
     **{name: name for name in ("web/a.js", "web/b.js", "helm/values", "webhook.c", "README.md", "demo.md")},
 }
-ORDINARY = {"style", "sums", "model", "hello", "upgrade"}
+ORDINARY = {"style", "sums", "walks", "model", "hello", "upgrade"}
 RUNNER_TEST = {"sizes": "ci full", "build": "plain", "prolog": False}
 
 
@@ -76,19 +76,20 @@ class Project:
 @test(**RUNNER_TEST)
 def test_runner_stages(t):
     p = Project(t)
-    equal(set(p.run("tests/run --check")), {"style", "sums"}, "the tests of --check")
-    equal(set(p.run("tests/run")), {"sums", "hello"}, "the quick tests")
+    equal(set(p.run("tests/run --check")), {"style", "sums", "walks"}, "the tests of --check")
+    equal(set(p.run("tests/run")), {"sums", "walks", "hello"}, "the quick tests")
     first = p.run(".ci/run")
     equal(set(first), ORDINARY, "the tests of CI")
-    p.expect(r"^PASS sums\+san (.|\n)*^6 passed, 0 failed\n\Z")
-    equal(set(p.run(".ci/run --part rest")), ORDINARY - {"hello"}, "what the quick tests leave")
+    p.expect(r"^PASS sums\+san (.|\n)*^7 passed, 0 failed\n\Z")
+    check("walks+san" not in p.output, "CI runs a costly test with sanitizers")
+    equal(set(p.run(".ci/run --part rest")), ORDINARY - {"hello", "walks"}, "what the quick tests leave")
     p.write("README.md")
     p.commit()
     equal(p.run(".ci/run"), first, "CI's tests and seeds after a change to the documentation")
     p.write("webhook.c")
     p.write("state/style")
     failed = p.run(".ci/run", 1)
-    equal(set(failed), {"style", "sums"}, "CI's tests when a check fails")
+    equal(set(failed), {"style", "sums", "walks"}, "CI's tests when a check fails")
     check(failed["sums"] != first["sums"], "other code has the same seed")
 
 

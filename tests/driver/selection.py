@@ -5,7 +5,7 @@ import typing
 from . import cluster, heavy, meson
 
 NOT_QUICK_SUITES = {"plain", "slow", "ci", "full"}
-CI_SANITIZED_SHARE = 1 / 5
+CI_SANITIZED_SHARE = 1 / 10
 # Every test belongs to one part.
 PARTS = [*heavy.ORDINARY_PARTS, *heavy.SUITES]
 
@@ -46,6 +46,13 @@ def runs_in_both_builds(entry, arguments):
     return "seeds" in suites or ("slow" in suites and arguments.size == "full") or (arguments.as_ci and entry.is_quick)
 
 
+def runs_with_sanitizers(entry, arguments):
+    suites = meson.suites(entry.test)
+    if "costly" in suites and arguments.as_ci and arguments.size == "ci":
+        return False
+    return not suites & {"plain", "slow"} or runs_in_both_builds(entry, arguments)
+
+
 def has_size(test, plain, arguments):
     """The linter of size full repeats the compiler's warnings. The checks need it unless this run compiles every file."""
     suites = meson.suites(test)
@@ -57,8 +64,7 @@ def has_size(test, plain, arguments):
 def meson_entries(plain, sanitized, arguments):
     """A test runs in the sanitized tree, if there is one, unless its suites say otherwise; see deploy/docs/internals/testing.md."""
     with_sanitizers = [meson_entry(test, True) for test in sanitized.tests if sanitized is not plain]
-    with_sanitizers = [entry for entry in with_sanitizers
-                       if not meson.suites(entry.test) & {"plain", "slow"} or runs_in_both_builds(entry, arguments)]
+    with_sanitizers = [entry for entry in with_sanitizers if runs_with_sanitizers(entry, arguments)]
     covered = {entry.name for entry in with_sanitizers}
     without = [meson_entry(test, False) for test in plain.tests]
     without = [entry for entry in without if entry.name not in covered or runs_in_both_builds(entry, arguments)]

@@ -30,7 +30,7 @@ foreach path : sched_scenarios
     short_scenarios += path
   endif
 endforeach
-test('sched scenarios', scenario, args: short_scenarios, suite: 'sched', timeout: 900)
+test('sched scenarios', scenario, args: short_scenarios, suite: ['sched', 'costly'], timeout: 900)
 test('sched scenarios, long', scenario, args: long_scenarios, suite: ['sched', 'slow'], timeout: 900)
 sched_property = executable('sched_property', 'apply/property.c', 'apply/draw_accounts.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched property', seeded, args: [sched_property], suite: ['sched', 'seeds'], timeout: 60)
@@ -55,12 +55,12 @@ test('sched contract next level', sched_contract_next, suite: ['sched', 'ci'])
 # Recorded streams of events fold to the same digest for ever. A folder per State level.
 sched_logs = run_command('sh', '-c', 'ls ' + meson.project_source_root() / 'tests/logs' + '/*/*.log', check: true).stdout().strip().split('\n')
 test('sched recorded logs', scenario, args: ['--replay'] + sched_logs, suite: 'sched')
-test('sched released logs', find_program('python3'), args: ['-B', files('apply/released_logs.py'), 'replay', scenario], suite: 'sched', timeout: 300)
+test('sched released logs', find_program('python3'), args: ['-B', files('apply/released_logs.py'), 'replay', scenario], suite: ['sched', 'costly'], timeout: 300)
 # Changed decisions need a new planner version.
 sched_decisions = executable('sched_decisions', 'backfill/decisions.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 foreach check : ['captures', 'decisions']
   test('sched ' + check, find_program('python3'), args: ['-B', files('backfill/planner.py'), check, meson.project_build_root()],
-    depends: [sched_decisions, history_exe], suite: 'sched', timeout: 120)
+    depends: [sched_decisions, history_exe], suite: check == 'decisions' ? ['sched', 'costly'] : 'sched', timeout: 120)
 endforeach
 
 # Removing what muster why names lets the job start.

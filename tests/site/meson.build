@@ -1,7 +1,7 @@
 # Generated sites in virtual time. The checks are part of the scenario runner, or in properties/.
 python_site = find_program('python3')
 test('site simulation', seeded, args: ['python3', '-B', files('run'), '--program', scenario, '--jobs', '1', '--seed', 'SEED'],
-  suite: ['sim', 'seeds'], timeout: 3600)
+  suite: ['sim', 'seeds', 'costly'], timeout: 3600)
 test('site shortcuts, limits and claims', seeded,
   args: ['python3', '-B', files('run'), '--program', scenario, '--small', '--jobs', '1', '--seed', 'SEED'], suite: ['sim', 'seeds'], timeout: 3600)
 test('site promises', seeded,

@@ -8,7 +8,7 @@ test('sim traces', python_sim, args: ['-B', sim_reference, history_exe, 'traces'
 test('sim teams', python_sim, args: ['-B', files('teams.py'), history_exe], suite: 'sim', timeout: 300)
 # Histories told again with nothing changed: recorded streams, generated sites.
 sim_again = executable('test_sim_again', 'again.c', dependencies: [sim_dep, sched_dep, proto_dep], include_directories: root_inc)
-test('sim again', sim_again, args: sched_logs, suite: 'sim', timeout: 300)
+test('sim again', sim_again, args: sched_logs, suite: ['sim', 'costly'], timeout: 300)
 test('sim again sites', seeded, args: [sim_again, '--site'], suite: ['sim', 'slow'], timeout: 1800)
 # A generated site's history, asked about itself.
 test('sim year', seeded, args: [executable('test_sim_year', 'year.c', '../../../log/tools/sim/sim_into.c', '../../../log/shared/entry_fold.c', '../../query/fake_log.c',
