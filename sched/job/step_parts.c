@@ -32,22 +32,27 @@ void sch__step_enclose_part(struct sch_ev *ev, struct sch_job *j, uint32_t attem
 	sch__step_put(ev->st, j, attempt, row);
 }
 
-/* When PART ended, if that counts for its step; otherwise 0. A node that was given up may have run on for long. */
-static int64_t counted_end_usec(const struct sch_ev *ev, const Mu__RunOutcome *outcome,
-				const Mu__StepRow *part)
+/* When PART of REPORT ended, as it counts for its step; 0: the step keeps its end. A node that was given up may have
+ * run on for long, so its tasks count until the job's End. The first node's report can still change that End. */
+static int64_t counted_end_usec(const struct sch_ev *ev, const struct sch_job *j,
+				const Mu__AttemptEnded *report, const Mu__StepRow *part)
 {
+	const Mu__RunOutcome *outcome = report->outcome;
+
 	if (!outcome)
 		return 0;
 	if (!sch__since(ev->st, SCH_LEVEL_ENCLOSED_STEPS))
 		return outcome->steps_end_usec ? part->end_usec : 0;
-	return outcome->basis->allocated && !outcome->basis->lost ? MU_MIN(part->end_usec, ev->now) : 0;
+	if (!outcome->basis->allocated || (outcome->basis->lost && report->batch))
+		return 0;
+	return MU_MIN(part->end_usec, outcome->basis->lost && !sch__lives(j) ? j->end_usec : ev->now);
 }
 
 static void merge_part(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *report,
 		       const Mu__StepRow *part)
 {
 	uint32_t attempt = report->attempt;
-	int64_t end_usec = counted_end_usec(ev, report->outcome, part);
+	int64_t end_usec = counted_end_usec(ev, j, report, part);
 	Mu__StepRow *row = sch__step_row(ev->st, j, attempt, part->step, ev->arena);
 
 	if (!row || !row->srun_lost)
