@@ -50,7 +50,9 @@ def memory_limit(site):
     site.check_neighbors()
     site.wait_for("sacct -nP -o State -j %s.0" % job, "OUT_OF_MEMORY")
     cgroup = site.output("srun -w n1 cat /proc/self/cgroup", "bob")
-    check("/slurmstepd.scope/job_" in cgroup, "the next job has the cgroup %s", cgroup)
+    if "/slurmstepd.scope/job_" not in cgroup:
+        logged = site.run("grep -h scope /var/log/slurm/*.log", "root", "n1", login=False).out
+        raise Failed("the next job has the cgroup %s; the agent has logged:\n%s" % (cgroup, logged))
 
 
 def recreated_output_directory(site):
