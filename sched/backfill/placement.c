@@ -1,6 +1,7 @@
 /* sched/backfill/placement.c: see placement.h. */
 #include "sched/backfill/placement.h"
 
+#include "proto/base/min_max.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/free_nodes.h"
 #include "sched/backfill/gap_fill.h"
@@ -465,7 +466,8 @@ int64_t sch__plan_horizon(const struct sch_cycle *c, const struct sch_job *job, 
 
 	if (!sch__is_due(c, planned))
 		return now + length_usec;
-	return sch__after_now(c, planned + length_usec);
+	/* The earliest plan that a cycle can make begins just after now. */
+	return sch__after_now(c, MU_MIN(planned, now) + length_usec);
 }
 
 static struct search search_for(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
