@@ -195,7 +195,9 @@ static bool is_late_for_reservation(const struct planning *p, const struct sch_p
 		return false;
 	for (uint32_t i = 0; i < plan->count; i++)
 		mu_bits_set(&nodes, plan->pick[i].node->rank);
-	sch__mask_reserved(p->c, NULL, p->c->now_usec + p->length_usec, &nodes);
+	int64_t length_usec = plan->claim ? sch__claim_length(p->c->st, p->job, plan->part) : p->length_usec;
+
+	sch__mask_reserved(p->c, NULL, p->c->now_usec + length_usec, &nodes);
 	return mu_bits_count(&nodes) < plan->count;
 }
 

@@ -598,9 +598,13 @@ struct sch_preview sch__preview_start(struct sch_cycle *c, struct sch_queue *q,
 
 /* ---- a job that does not start ---- */
 
+/* A claim can be for the job's --time-min. */
 static const char *reserved_text(const struct visit *v)
 {
-	return sch__reserved_text(v->c, v->p.request, v->p.resv, length_of(v));
+	bool has_claim = v->c->has_claims && sch__cycle_plans(v->c, v->p.job).claims;
+	int64_t length_usec = has_claim ? sch__claim_length(v->c->st, v->p.job, v->q->part) : length_of(v);
+
+	return sch__reserved_text(v->c, v->p.request, v->p.resv, length_usec);
 }
 
 static bool waits_behind(const struct visit *v, enum sch_outcome outcome)
