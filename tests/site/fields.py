@@ -47,6 +47,7 @@ VALID = {
     "trigger_set": ".trigger.types=1 .trigger.program=/bin/true",
     "trigger_clear": ".uid=0",
     "tokens_revoked": ".uid=0",
+    "user_observed": ".uid={serial} .fact=2 via=controller",
     "service_request": ".job=$pending .kind=1",
 }
 
