@@ -48,8 +48,10 @@
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/inventory.h"
+#include "sched/record/homes_cache.h"
 #include "sched/record/merge.h"
 #include "sched/record/released_options.h"
+#include "sched/record/timeline_cache.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
@@ -937,6 +939,16 @@ static void end_compat_core_spec(struct sch_state *st)
 	sch__order_again(st);
 }
 
+static void split_classes(struct sch_state *st)
+{
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		sch__node_unclass(st, st->node[i]);
+		sch__node_class(st, st->node[i]);
+	}
+	sch__homes_cache_drop(st);
+	sch__timeline_cache_drop(st);
+}
+
 int sch__evolve_previous_protocol_set(struct sch_ev *ev)
 {
 	Mu__ClusterRow *cluster = ev->st->cluster;
@@ -975,6 +987,8 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 		add_extra_keys(ev->st, l->extra_keys);
 	if (had_compat_core_spec && sch__since(ev->st, SCH_LEVEL_NO_COMPAT_OPTIONS))
 		end_compat_core_spec(ev->st);
+	if (sch__since(ev->st, SCH_LEVEL_CLASS_CORES))
+		split_classes(ev->st);
 	sch__gpu_drains_follow_all(ev);
 	sch__released_faults_end(ev, old_level, sch__job_settle);
 	sch__pass_restart(ev->st);

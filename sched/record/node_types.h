@@ -98,6 +98,7 @@ struct sch_node {
 	uint32_t hold_count, hold_cap;
 	struct sch_hold test; /* its job may be NULL; see sched/state/node_test.h */
 	struct sch_class *class;
+	struct mu_hash offer_key; /* of all that a job can ask of it; from level 9 that of its class */
 	uint32_t
 	    inventory_level; /* at which its inventory was last made from its configuration; 0: unknown */
 	int64_t silent_key;  /* where it lies in the silence map; 0: nowhere */

@@ -29,7 +29,7 @@ struct sch_end_storage {
 	struct sch_line_end
 	    *end; /* one for each hold, followed by all their GRES counts, then their GPU loads */
 	uint32_t count;
-	struct mu_hash class_key;
+	struct mu_hash offer_key;
 	bool is_future, is_usable, has_drained_gpus;
 };
 

@@ -45,13 +45,13 @@ static struct sch_free_gpus free_gpus(const struct sch_node *n)
 static void reset_node(const struct sch_state *st, struct sch_timeline_cache *cache, const struct sch_node *n)
 {
 	struct sch_end_storage *s = &cache->storage[n->rank];
-	struct sch_end_storage now = {n, .class_key = n->class->key,
+	struct sch_end_storage now = {n, .offer_key = n->offer_key,
 				      .is_future = n->row->base_state == NODE_FUTURE, .is_usable = n->usable,
 				      .has_drained_gpus = mu_bits_test(&st->gpu_drained, n->rank)};
 	size_t each = sizeof(s->end[0]) + n->row->n_gres * sizeof(uint64_t) +
 		      (n->sharing ? n->sharing->gpu_count * sizeof(struct sch_gpu_load) : 0);
 
-	if (s->is_future != now.is_future || memcmp(&s->class_key, &now.class_key, sizeof now.class_key) != 0)
+	if (s->is_future != now.is_future || memcmp(&s->offer_key, &now.offer_key, sizeof now.offer_key) != 0)
 		sch__timeline_cache_drop_answers(st);
 	if (s->is_usable != now.is_usable || s->has_drained_gpus || now.has_drained_gpus)
 		cache->node_states++;

@@ -137,8 +137,26 @@ void sch__node_index(struct sch_state *st, struct sch_node *n)
 		sch__wake(st);
 }
 
+/* No two nodes have the same device, and no job asks for one. Only the cores near it matter. */
+static void reduce_units(Mu__GresHave *have, bool keeps_cores, struct mu_arena *arena)
+{
+	Mu__GresUnit **units = mu_arena_alloc(arena, (have->n_unit + 1) * sizeof(Mu__GresUnit *));
+	size_t count = 0;
+
+	for (size_t i = 0; keeps_cores && i < have->n_unit; i++) {
+		Mu__GresUnit unit = MU__GRES_UNIT__INIT;
+
+		unit.cores = have->unit[i]->cores;
+		units[i] = mu_arena_dup(arena, &unit, sizeof unit);
+		if (unit.cores && *unit.cores)
+			count = i + 1;
+	}
+	have->unit = units;
+	have->n_unit = count;
+}
+
 /* Everything that a shape can ask of an empty node, packed as a row of its own. */
-static void class_key(const struct sch_node *n, struct mu_hash *ret)
+static void class_key(const struct sch_node *n, bool has_cores, struct mu_hash *ret)
 {
 	Mu__NodeRow row = MU__NODE_ROW__INIT;
 	Mu__NodeConf conf = MU__NODE_CONF__INIT;
@@ -166,7 +184,7 @@ static void class_key(const struct sch_node *n, struct mu_hash *ret)
 	row.gres = mu_arena_alloc(&arena, (row.n_gres + 1) * sizeof(row.gres[0]));
 	for (size_t i = 0; i < row.n_gres; i++) {
 		row.gres[i] = mu_arena_dup(&arena, n->row->gres[i], sizeof(*row.gres[i]));
-		row.gres[i]->n_unit = 0; /* No two nodes have the same device; none asks for one. */
+		reduce_units(row.gres[i], has_cores, &arena);
 	}
 	mu_pb_pack(&row.base, &buf);
 	mu_arena_free(&arena);
@@ -176,9 +194,11 @@ static void class_key(const struct sch_node *n, struct mu_hash *ret)
 
 void sch__node_class(struct sch_state *st, struct sch_node *n)
 {
-	struct mu_hash key;
 	assert(!n->class);
-	class_key(n, &key);
+	class_key(n, true, &n->offer_key);
+	struct mu_hash key = n->offer_key;
+	if (!sch__since(st, SCH_LEVEL_CLASS_CORES))
+		class_key(n, false, &key);
 	n->tpc = sch__tpc(n);
 	n->cpu_end = n->row->cpus - n->spec_cpus;
 	n->gpu_entries = n->gpus = 0;
