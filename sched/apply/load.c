@@ -266,7 +266,7 @@ void sch__load_shape(struct sch_state *st, struct sch_job *j)
 {
 	Mu__JobSpec *spec = sch__spec_open(j->spec, &st->scratch->event);
 	struct sch_want w = {0};
-	sch__want_size_of(j, spec, &w);
+	sch__want_size_of(st, j, spec, &w);
 	j->shape = sch__shape(st, spec, &w);
 }
 

@@ -645,9 +645,12 @@ static int want_size(const struct sch_state *st, const Mu__JobSpec *spec, const 
 	return sch__segment_check(st, spec, w, err);
 }
 
-void sch__want_size_of(const struct sch_job *j, const Mu__JobSpec *spec, struct sch_want *w)
+void sch__want_size_of(const struct sch_state *st, const struct sch_job *j, const Mu__JobSpec *spec,
+		       struct sch_want *w)
 {
 	struct mu_job_counts counts = {.nodes_min = j->nodes_min};
+	if (sch__since(st, SCH_LEVEL_KEPT_JOB_GPUS)) /* Admission has counted the GPUs before it added nodes. */
+		counts.nodes_min = MU_MIN(j->nodes_min, spec->has_nodes_min ? spec->nodes_min : 1);
 	mu_job_counts_by_gpus(spec, &counts, NULL); /* Only what follows from the spec alone: it was admitted. */
 	w->job_gpus = counts.job_gpus;
 	w->tasks_by_gpus = counts.tasks_by_gpus;
@@ -712,7 +715,7 @@ static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu
 	if (checks(scope, SCH_CHECK_SIZE)) {
 		rc = want_size(st, spec, scope, arena, &w, err);
 	} else {
-		sch__want_size_of(scope->job, spec, &w);
+		sch__want_size_of(st, scope->job, spec, &w);
 		rc = checks(scope, SCH_CHECK_DEADLINE) ? want_times(st, spec, err) : 0;
 	}
 	if (!rc)

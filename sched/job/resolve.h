@@ -37,7 +37,8 @@ int sch__resolve_within(const struct sch_state *st, const Mu__JobSpec *spec, con
 			const struct sch_scope *scope, struct mu_arena *arena, struct sch_want *ret,
 			struct mu_err *err);
 /* Sets the size in W to that with which J, whose options are SPEC, was admitted. */
-void sch__want_size_of(const struct sch_job *j, const Mu__JobSpec *spec, struct sch_want *w);
+void sch__want_size_of(const struct sch_state *st, const struct sch_job *j, const Mu__JobSpec *spec,
+		       struct sch_want *w);
 
 /* The code of what in P's limits, or in its nodes, the job can never meet; 0 when it fits. */
 int sch__part_limits(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
