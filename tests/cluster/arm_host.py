@@ -13,7 +13,8 @@ from portable import cached, run
 
 CPUS = 2
 PAGE_BYTES = 16384
-PACKAGES = "?essential mawk systemd-sysv dbus openssh-server procps passwd mount munge busybox-static linux-image-arm64-16k".split()
+PACKAGES = ("?essential mawk systemd-sysv dbus openssh-server procps passwd mount munge libgnutls30t64 busybox-static "
+            "linux-image-arm64-16k").split()
 MODULES = ("virtio_mmio virtio_blk failover net_failover virtio_net crc16 crc32c_generic mbcache jbd2 ext4 netfs 9pnet 9pnet_virtio 9p "
            "tun loop").split()
 # Configuring Debian under emulation is slow. Its packages are only unpacked, and this does what the guest needs of their scripts.
