@@ -33,9 +33,11 @@ void sch__step_enclose_part(struct sch_ev *ev, struct sch_job *j, uint32_t attem
 }
 
 /* When PART of REPORT ended, as it counts for its step; 0: the step keeps its end. A node that was given up may have
- * run on for long, so its tasks count until the job's End. The first node's report can still change that End. */
+ * run on for long, so it lengthens neither the step in ROW nor the job. The first node's report can still change the
+ * job's End. */
 static int64_t counted_end_usec(const struct sch_ev *ev, const struct sch_job *j,
-				const Mu__AttemptEnded *report, const Mu__StepRow *part)
+				const Mu__AttemptEnded *report, const Mu__StepRow *part,
+				const Mu__StepRow *row)
 {
 	const Mu__RunOutcome *outcome = report->outcome;
 
@@ -45,18 +47,23 @@ static int64_t counted_end_usec(const struct sch_ev *ev, const struct sch_job *j
 		return outcome->steps_end_usec ? part->end_usec : 0;
 	if (!outcome->basis->allocated || (outcome->basis->lost && report->batch))
 		return 0;
-	return MU_MIN(part->end_usec, outcome->basis->lost && !sch__lives(j) ? j->end_usec : ev->now);
+	if (!outcome->basis->lost)
+		return MU_MIN(part->end_usec, ev->now);
+	int64_t latest_usec = sch__lives(j) ? row->end_usec : MU_MIN(row->end_usec, j->end_usec);
+
+	return MU_MIN(part->end_usec, latest_usec);
 }
 
 static void merge_part(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *report,
 		       const Mu__StepRow *part)
 {
 	uint32_t attempt = report->attempt;
-	int64_t end_usec = counted_end_usec(ev, j, report, part);
 	Mu__StepRow *row = sch__step_row(ev->st, j, attempt, part->step, ev->arena);
 
 	if (!row || !row->srun_lost)
 		return;
+	int64_t end_usec = counted_end_usec(ev, j, report, part, row);
+
 	if (end_usec && (!row->result_of_parts || end_usec > row->end_usec))
 		SCH_SET(row, end_usec, MU_MAX(end_usec, row->start_usec));
 	if (!row->result_of_parts) {
