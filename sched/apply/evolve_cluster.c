@@ -48,7 +48,11 @@
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/inventory.h"
+#include "sched/apply/load.h"
+#include "sched/job/resolve.h"
+#include "sched/needs/shape.h"
 #include "sched/record/homes_cache.h"
+#include "sched/record/intern.h"
 #include "sched/record/merge.h"
 #include "sched/record/released_options.h"
 #include "sched/record/timeline_cache.h"
@@ -949,6 +953,34 @@ static void split_classes(struct sch_state *st)
 	sch__timeline_cache_drop(st);
 }
 
+/* Below SCH_LEVEL_KEPT_JOB_GPUS, the shape of such a job may or may not have its GPUs. */
+static bool has_fewer_gpus_than_nodes(const struct sch_state *st, const struct sch_job *j)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct sch_want w = {0};
+
+	if (j->nodes_min < 2)
+		return false;
+	sch__want_size_of(st, j, sch__spec_open(j->spec, &arena), &w);
+	return w.job_gpus && w.job_gpus < j->nodes_min;
+}
+
+static void restore_job_gpus(struct sch_state *st)
+{
+	for (uint32_t id = sch_next_waiting(st, 0); id; id = sch_next_waiting(st, id)) {
+		struct sch_job *j = sch__job(st, id);
+		struct sch_shape *old = j->shape;
+
+		if (!has_fewer_gpus_than_nodes(st, j))
+			continue;
+		sch__queue_out(st, j);
+		sch__load_shape(st, j);
+		sch__shape_drop(st, &old);
+		sch__queue_in(st, j);
+		sch__touch(st, &j->rec);
+	}
+}
+
 int sch__evolve_previous_protocol_set(struct sch_ev *ev)
 {
 	Mu__ClusterRow *cluster = ev->st->cluster;
@@ -989,6 +1021,8 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 		end_compat_core_spec(ev->st);
 	if (sch__since(ev->st, SCH_LEVEL_CLASS_CORES))
 		split_classes(ev->st);
+	if (sch__since(ev->st, SCH_LEVEL_KEPT_JOB_GPUS))
+		restore_job_gpus(ev->st);
 	sch__gpu_drains_follow_all(ev);
 	sch__released_faults_end(ev, old_level, sch__job_settle);
 	sch__pass_restart(ev->st);
