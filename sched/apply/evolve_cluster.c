@@ -967,11 +967,12 @@ static bool has_fewer_gpus_than_nodes(const struct sch_state *st, const struct s
 
 static void restore_job_gpus(struct sch_state *st)
 {
-	for (uint32_t id = sch_next_waiting(st, 0); id; id = sch_next_waiting(st, id)) {
-		struct sch_job *j = sch__job(st, id);
+	uint64_t id = 0;
+
+	for (struct sch_job *j = sch__job_from(st, 0, &id); j; j = sch__job_from(st, id + 1, &id)) {
 		struct sch_shape *old = j->shape;
 
-		if (!has_fewer_gpus_than_nodes(st, j))
+		if (j->state != JOB_PENDING || !has_fewer_gpus_than_nodes(st, j))
 			continue;
 		sch__queue_out(st, j);
 		sch__load_shape(st, j);
