@@ -1,7 +1,7 @@
 # sched: the deterministic core. General registers only, so that no floating point can slip in.
 sched_src = files(
     'apply/admit.c', 'apply/admit_request.c', 'apply/answers.c', 'apply/due.c', 'apply/evolve.c', 'apply/evolve_cluster.c',
-    'apply/evolve_enroll.c', 'apply/evolve_tick.c',
+    'apply/evolve_enroll.c', 'apply/evolve_level.c', 'apply/evolve_tick.c',
     'apply/evolve_decided.c', 'apply/evolve_node.c', 'apply/evolve_resv.c', 'apply/fence.c', 'apply/load.c',
     'apply/boots.c', 'apply/removed.c', 'node/timeouts.c', 'apply/keep_partitions.c', 'apply/vacate.c', 'apply/orders.c', 'apply/partial.c', 'apply/raise_copy.c',
     'backfill/charges.c', 'backfill/cycle.c', 'backfill/decide.c', 'backfill/expiry.c',

@@ -1,7 +1,7 @@
 /* sched/apply/evolve.c: the fold's frame: decode, recognise, answer repeated requests, dispatch through events.def,
  * count what was void, keep the answer, flush the digest. What each event does is in evolve_cluster.c,
- * evolve_node.c, evolve_job.c, evolve_attempt.c and evolve_decided.c; each makes all its checks before its
- * first write. */
+ * evolve_level.c, evolve_node.c, evolve_job.c, evolve_attempt.c and evolve_decided.c; each makes all its checks
+ * before its first write. */
 
 #include <assert.h>
 
