@@ -38,10 +38,10 @@ static bool may_be_requeued(const struct story *s, const Mu__JobRow *job)
 }
 
 /* An administrator can take away the GRES of a node. */
-static bool is_same_kind(const Mu__NodeRow *a, const Mu__NodeRow *b)
+static bool can_replace(const Mu__NodeRow *node, const Mu__NodeRow *host)
 {
-	return a->n_gres == b->n_gres && a->conf->n_feature && b->conf->n_feature &&
-	       strcmp(a->conf->feature[0], b->conf->feature[0]) == 0;
+	return node->n_gres >= host->n_gres && node->conf->n_feature && host->conf->n_feature &&
+	       strcmp(node->conf->feature[0], host->conf->feature[0]) == 0;
 }
 
 static bool is_in_partition(const struct story *s, const Mu__JobRow *job, const Mu__NodeRow *node)
@@ -93,7 +93,7 @@ static bool could_run_elsewhere(struct story *s, const Mu__JobRow *job)
 		bool is_free = n && !n->hold_count && !(node->flags & (NODE_FLAG_RES | NODE_FLAG_MAINT)) &&
 			       !is_barred(s, job, n);
 
-		if (is_free && n->usable && is_same_kind(node, host) && is_in_partition(s, job, node) &&
+		if (is_free && n->usable && can_replace(node, host) && is_in_partition(s, job, node) &&
 		    faults_node_until_usec(s, node->name) < job->start_usec - SLACK_SEC * SECOND &&
 		    ++by_block[confining_block(s, job, n)] >= job->n_alloc)
 			return true;
