@@ -86,7 +86,7 @@ def measure(bench, nodes, jobs, build=None):
 def bench_page_slider(bench):
     """A controller caches moments and the checkpoints before them, so each is timed when it is first asked for."""
     nodes, jobs = bench.sized((100, 5000), (1000, 100000), (1000, 100000))
-    build = benchlib.baseline_build("cli/muster", "log/ctld/musterd", "cli/web/muster-web")
+    build = benchlib.baseline_build()
     released = measure(bench, nodes, jobs, build)
     for name, (took, cpu) in measure(bench, nodes, jobs).items():
         old, old_cpu = released[name]

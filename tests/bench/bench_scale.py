@@ -29,7 +29,7 @@ def simulated_nodes(cluster, count, *options):
     lines += ["NodeName=v[1-%d] NodeAddr=127.0.0.1 CPUs=64 RealMemory=512000" % count, "PartitionName=debug Nodes=ALL Default=YES"]
     conf.write_text("\n".join(lines) + "\n")
     commands.run("scontrol", "reconfigure")
-    program = os.path.join(local.find_build(), "tests/log/bench_agents")
+    program = benchlib.simulated_nodes_program(cluster)
     log = pathlib.Path(cluster.dir, "agents.log")
     with log.open("w") as out, subprocess.Popen([program, conf, "--enroll", "--seconds", "86400", *options], stdout=out) as agents:
         try:

@@ -71,6 +71,11 @@ def baseline_build(*targets):
     return release_build.build_optimized(*targets)
 
 
+def simulated_nodes_program(cluster):
+    """It is from the controllers' build, because it speaks only that release's protocol."""
+    return os.path.join(cluster.c["build"], release_build.SIMULATED_NODES)
+
+
 def cpu_of(pids):
     """User and system seconds of the processes and of the children that they have waited for."""
     ticks = 0

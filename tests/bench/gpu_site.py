@@ -75,7 +75,7 @@ def add_accounts(commands: benchlib.Commands, nodes: int) -> None:
 @contextlib.contextmanager
 def running(bench: benchlib.Bench, build: str, nodes: int, *agent_options: str, controllers: int = 3,
             settings: dict[str, str] | None = None) -> Iterator[Site]:
-    """Controllers and commands are those of BUILD. The simulated nodes are always this build's."""
+    """Controllers, commands and simulated nodes are those of BUILD."""
     harness.check(nodes > 0 and nodes % BLOCK_NODES == 0, "the number of nodes must be a multiple of %d", BLOCK_NODES)
     cluster = bench.cluster({**SETTINGS, **(settings or {})}, controllers=controllers, nodes=1, gpus=0, start=False)
     cluster.c["nodes"]["n1"]["build"] = cluster.c["build"]
@@ -93,7 +93,7 @@ def running(bench: benchlib.Bench, build: str, nodes: int, *agent_options: str, 
         f"BlockName=b{first} Nodes=v[{first}-{first + BLOCK_NODES - 1}]\n" for first in range(1, nodes, BLOCK_NODES)))
     commands.run("scontrol", "reconfigure")
     add_accounts(commands, nodes)
-    program = os.path.join(local.find_build(), "tests/log/bench_agents")
+    program = benchlib.simulated_nodes_program(cluster)
     with log.open("w") as out, subprocess.Popen([program, conf, "--enroll", "--seconds", "86400", *agent_options], stdout=out) as agents:
         site = Site(cluster, commands, nodes, agents, log)
 

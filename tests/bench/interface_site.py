@@ -132,9 +132,9 @@ class Site:
 
 @contextlib.contextmanager
 def running(bench, build, nodes, seed):
-    """The controller, the commands and the web server are those of BUILD."""
+    """The controller, the commands, the web server and the simulated nodes are those of BUILD."""
     site = Site(bench, build, nodes, seed)
-    program = pathlib.Path(local.find_build(), "tests/log/bench_agents")
+    program = benchlib.simulated_nodes_program(site.cluster)
     with subprocess.Popen([program, site.configure(), "--enroll", "--seconds", "86400"], stdout=subprocess.DEVNULL) as agents:
         def are_idle():
             harness.check(agents.poll() is None, "the simulated nodes ended")

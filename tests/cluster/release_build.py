@@ -15,6 +15,7 @@ CACHE = pathlib.Path(os.environ.get("MUSTER_TEST_CACHE", "/var/cache/muster-test
 GIT = ["git", "-c", "safe.directory=%s" % TOP, "-C", str(TOP)]
 TARGETS = ["log/ctld/musterd", "log/ctld/muster-history", "exec/muster-agent", "exec/muster-shepherd", "cli/muster",
            "cli/web/muster-web", "log/ctld/muster-filter", "log/program/muster-program", "tests/exec/nvml/libnvidia-ml.so.1"]
+SIMULATED_NODES = "tests/log/bench_agents"
 OPTIONS = ["--buildtype=plain", "-Dwarning_level=0", "-Dc_args=-O0 -w -pipe"]
 OPTIMIZED_OPTIONS = ["--buildtype=plain", "-Dwarning_level=0", "-Dc_args=-O2 -w -pipe"]
 
@@ -70,7 +71,7 @@ def build(more_targets=()):
 
 def build_optimized(*targets):
     """The build directory for benchmarks, at -O2 like a default build. Builds only the given Ninja targets."""
-    return build_in("build-optimized", OPTIMIZED_OPTIONS, targets or TARGETS)
+    return build_in("build-optimized", OPTIMIZED_OPTIONS, targets or [*TARGETS, SIMULATED_NODES])
 
 
 if __name__ == "__main__":
