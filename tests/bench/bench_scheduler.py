@@ -177,8 +177,8 @@ def bench_whatif(bench):
     now, answer = run(os.path.join(BUILD, HISTORY), *question)
     expected, answer = json.loads(expected), json.loads(answer)
     harness.equal(answer["real"], expected["real"], "the recorded history")
-    # The two planners differ, so the simulated histories are only close.
-    used, released_used = answer["what_if"]["cpu_seconds"], expected["what_if"]["cpu_seconds"]
-    harness.check(abs(used / released_used - 1) < 0.02, "the what-if uses %d CPU seconds, the release's %d", used, released_used)
+    # Other priorities change when the jobs run, but hardly how much work they do.
+    used, recorded = answer["what_if"]["cpu_seconds"], answer["real"]["cpu_seconds"]
+    harness.check(abs(used / recorded - 1) < 0.02, "the what-if uses %d CPU seconds, the recorded history %d", used, recorded)
     bench.row("muster whatif --replays 0 of %d days, %d jobs" % (days, jobs), now, "s",
               released=before, ratio=before / now)
