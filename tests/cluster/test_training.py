@@ -120,10 +120,15 @@ def submit(c, program, name, *options, steps=STEPS, fault=""):
     return c.sbatch("-o", name + ".out", *options, "train.sbatch", program, name + ".pt", steps, user=USER, env=env)
 
 
+def read_checkpoint(c, name):
+    """Beside the other training tests, importing PyTorch can take more than a minute."""
+    return c.run(PYTHON, "-c", WEIGHTS, name + ".pt", timeout=400).ok().out
+
+
 def weights(c, job, name):
     wait_until("the end of job %s" % job, 400, lambda: shown(c, "job", job)["JobState"] in ("COMPLETED", "FAILED"), 0.5)
     equal(shown(c, "job", job)["JobState"], "COMPLETED", c.read(name + ".out"))
-    return c.run(PYTHON, "-c", WEIGHTS, name + ".pt").ok().out
+    return read_checkpoint(c, name)
 
 
 def first_steps(c):
@@ -248,7 +253,7 @@ def test_training_reclaimed(t):
         os.kill(pid, signal.SIGCONT)
     wait_until("the owner's start", 240, (training.home / "owner.runs").exists)
     equal(shown(c, "job", training.job)["JobState"], "PENDING", "the borrower while the owner runs")
-    saved = c.run(PYTHON, "-c", WEIGHTS, "disturbed.pt").ok().out
+    saved = read_checkpoint(c, "disturbed")
     equal(int(saved.split()[0]), STRIDE, "the step of the checkpoint")
     c.start(leader)
 
