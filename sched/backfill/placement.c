@@ -210,8 +210,15 @@ static void allocate(const struct search *s, uint32_t count)
 
 /* ---- nodes ---- */
 
-bool sch__cpus_are_near(struct sch_cycle *c, const struct sch_need *need, uint32_t count)
+bool sch__needs_particular_cpus(const struct sch_state *st, const struct sch_need *need)
 {
+	return need->near || (need->by_socket && sch__resv_parts(st));
+}
+
+bool sch__free_cpus_suit(struct sch_cycle *c, const struct sch_need *need, uint32_t count)
+{
+	if (!sch__needs_particular_cpus(c->st, need))
+		return true;
 	for (const struct sch_pick *pick = c->pick; pick < c->pick + count; pick++, c->steps++) {
 		/* The timeline has judged who else is on the node. Only it knows that the users of victims leave. */
 		struct sch_pick fit =
@@ -296,9 +303,9 @@ static uint32_t select_for_task(struct search *s, const struct sch_search *among
 	return 0;
 }
 
-/* The timeline knows only how many CPUs are free. For a job with enforce-binding, searches again without the nodes
- * that have none near its devices. */
-static uint32_t select_near_devices(struct search *s, struct sch_search among)
+/* The timeline knows only how many CPUs are free. Searches again without the nodes whose free CPUs
+ * do not suit the job. */
+static uint32_t select_on_suitable_cpus(struct search *s, struct sch_search among)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_cycle *c = s->c;
@@ -313,7 +320,7 @@ static uint32_t select_near_devices(struct search *s, struct sch_search among)
 	among.nodes = &nodes;
 	uint32_t count = select_for_task(s, &among);
 
-	return sch__cpus_are_near(c, &s->need, count) ? count : 0;
+	return sch__free_cpus_suit(c, &s->need, count) ? count : 0;
 }
 
 static uint32_t select_beside_plans(struct search *s, const struct mu_bits *nodes)
@@ -331,9 +338,9 @@ static uint32_t select_beside_plans(struct search *s, const struct mu_bits *node
 		if (count && !picks_match_request(s, count))
 			return 0;
 	}
-	if (!s->need.near || sch__cpus_are_near(s->c, &s->need, count))
+	if (sch__free_cpus_suit(s->c, &s->need, count))
 		return count;
-	return s->scope->planned_nodes ? 0 : select_near_devices(s, among);
+	return s->scope->planned_nodes ? 0 : select_on_suitable_cpus(s, among);
 }
 
 /* What is known of a request on the available nodes, beside the running jobs alone. */

@@ -576,8 +576,8 @@ static void find_useful(struct search *s, struct victim_set *useful)
 static bool needs_node_of_victim(const struct search *s)
 {
 	const struct sch_request *request = s->question->who->request;
-	bool depends_on_other_nodes =
-	    s->question->frees_limits || request->need.blocks_guarded || request->need.near;
+	bool depends_on_other_nodes = s->question->frees_limits || request->need.blocks_guarded ||
+				      sch__needs_particular_cpus(s->c->st, &request->need);
 
 	return s->question->who_count == 1 && request->least.nodes_max == 1 && !s->gone_usec &&
 	       !depends_on_other_nodes;

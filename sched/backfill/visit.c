@@ -245,7 +245,7 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 	mu_bits_copy(&nodes, among);
 	sch__mask_reserved(c, NULL, until, &nodes);
 	v->picks = choose_until(v, &search, find_preempting_view(v, wait_usec, &view));
-	if (v->picks && request->need.near && !sch__cpus_are_near(c, &request->need, v->picks))
+	if (v->picks && !sch__free_cpus_suit(c, &request->need, v->picks))
 		v->picks = 0;
 	/* A witness may have chosen more or other homes than a real job would, so their limits say nothing. */
 	if (v->picks && v->frees_limits && v->scope->rights.spare_homes != SCH_ANY_HOMES &&

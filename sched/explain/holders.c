@@ -36,7 +36,7 @@ uint32_t sch__fits_beside_running(struct sch_refusal *refusal, const struct sch_
 	uint32_t count = sch__line_choose(line, &search, c->now_usec, refusal->end_usec, c->pick);
 
 	c->steps += c->st->node_count / 8;
-	return need->near && !sch__cpus_are_near(c, need, count) ? 0 : count;
+	return sch__free_cpus_suit(c, need, count) ? count : 0;
 }
 
 static void take_out(struct search *s, size_t index, bool out)
