@@ -23,6 +23,7 @@ MINIMUMS = ("MinTRESPerJob=cpu=4", "MinTRESPerJob=mem=16000")
 SETTINGS = ("PreemptType=preempt/qos PreemptMode=REQUEUE", "PreemptType=preempt/partition_prio PreemptMode=CANCEL",
             "PreemptType=preempt/none")
 ACTIVITY = ("starts", "preemptions", "cycles-compared", "reasons-compared", "decisions-after-reload")
+ROUNDS_MAX = 4
 
 
 def site_lines(draw, nodes):
@@ -108,15 +109,19 @@ def main():
     if args.print:
         print(scenario(args.seed), end="")
         return 0
-    seeds, counts, failures = range(args.seed, args.seed + args.seeds), collections.Counter(), 0
-    with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
-        for seed, result in zip(seeds, pool.map(functools.partial(run, args.program), seeds)):
-            rows = (line.split() for line in result.stdout.splitlines())
-            counts.update({row[1]: int(row[2]) for row in rows if row[0] == "count" and row[1] in ACTIVITY})
-            if result.returncode:
-                failures += 1
-                print(f"FAILED: seed {seed}: {result.stderr.strip()[:500]}", flush=True)
-    print(f"{args.seeds} seeds from {args.seed}: " + ", ".join(f"{counts[name]} {name}" for name in ACTIVITY))
+    done, counts, failures = 0, collections.Counter(), 0
+    # A few small sites can all lack one kind of activity. Then as many further seeds follow.
+    while not all(counts[name] for name in ACTIVITY) and done < ROUNDS_MAX * args.seeds:
+        seeds = range(args.seed + done, args.seed + done + args.seeds)
+        with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
+            for seed, result in zip(seeds, pool.map(functools.partial(run, args.program), seeds)):
+                rows = (line.split() for line in result.stdout.splitlines())
+                counts.update({row[1]: int(row[2]) for row in rows if row[0] == "count" and row[1] in ACTIVITY})
+                if result.returncode:
+                    failures += 1
+                    print(f"FAILED: seed {seed}: {result.stderr.strip()[:500]}", flush=True)
+        done += args.seeds
+    print(f"{done} seeds from {args.seed}: " + ", ".join(f"{counts[name]} {name}" for name in ACTIVITY))
     return 1 if failures or not all(counts[name] for name in ACTIVITY) else 0
 
 
