@@ -367,7 +367,7 @@ static bool may_plan(const struct het *h, bool has_plan)
 {
 	for (const struct component *m = h->v; m < h->v + h->count; m++) {
 		if (m->request->need.part != sch__first_part(h->c->st, m->job) ||
-		    (m->resv && m->resv->part_count))
+		    !sch__can_be_planned(h->c, m->job, m->request, m->resv))
 			return false;
 		if (!has_plan && !sch__may_add_plan(h->c, h->q, h->leader, &m->request->nodes))
 			return false;

@@ -78,6 +78,36 @@ uint32_t sch__homes_among(const struct sch_cycle *c, const struct sch_quota_hold
 	return mu_bits_count(nodes) - spare_count + (uint32_t)MU_MIN(affordable, (int64_t)spare_count);
 }
 
+/* On nodes with a TRES for which only an account above HOLDER has a quota, a job counts under that one. */
+static bool holder_decides_on(const struct sch_homes *homes, const struct sch_quota_holder *holder,
+			      const struct mu_bits *nodes)
+{
+	for (const struct sch_node_size *size = homes->sizes; size; size = size->next)
+		if (size->tres && !(size->tres & holder->names) &&
+		    mu_bits_intersects(&size->class->nodes, nodes))
+			return false;
+	return true;
+}
+
+bool sch__lacks_homes(struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+
+	if (!c->ledger || !sch__refuses_to_borrow(c->st, job))
+		return false;
+	const struct sch_quota_holder *leaf = sch__ledger_leaf(c->ledger, job);
+
+	if (!holder_decides_on(c->ledger->homes, leaf, &request->nodes))
+		return false;
+	struct sch_home_budget budget = sch__home_budget(c->ledger->homes, leaf);
+
+	mu_bits_copy(&nodes, &request->nodes);
+	sch__keep_possible_homes(c->ledger->homes, &budget, request->need.part, &request->least, SCH_ANY_HOMES,
+				 &nodes);
+	c->steps += 1 + c->st->node_count / NODES_PER_STEP;
+	return sch__homes_among(c, leaf, &nodes) < request->least.nodes;
+}
+
 /* ---- the choice of nodes ---- */
 
 struct choice {

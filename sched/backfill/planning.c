@@ -4,6 +4,7 @@
 #include "sched/backfill/changes.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/fold.h"
+#include "sched/backfill/home_search.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/observer.h"
@@ -520,6 +521,16 @@ static void finish(const struct planning *p)
 		sch__note_planned_ahead(p->c, p->q, p->job, p->kept);
 }
 
+bool sch__can_be_planned(struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request,
+			 const struct sch_resv *resv)
+{
+	/* The timeline knows how many cores a reservation holds, but not which. */
+	if (resv)
+		return !resv->part_count;
+	/* It does not know homes either. The job would keep others from nodes on which it is then refused. */
+	return sch__cycle_plans(c, job).claims || !sch__lacks_homes(c, job, request);
+}
+
 bool sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec,
 		   enum sch_occasion occasion)
@@ -528,8 +539,7 @@ bool sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 	bool is_here = plans.part == q->part;
 
-	/* The timeline knows how many cores a reservation holds, but not which. */
-	if (!(sch__plans_in(c, q, job) || plans.claims) || (resv && resv->part_count)) {
+	if (!(sch__plans_in(c, q, job) || plans.claims) || !sch__can_be_planned(c, job, request, resv)) {
 		sch__drop_plans(c, q, job);
 		return false;
 	}
@@ -563,8 +573,8 @@ bool sch__would_get_plan(struct sch_cycle *c, struct sch_queue *q, const struct 
 	struct sch_limit_needs needs;
 	uint32_t count = 0;
 
-	if (!sch__plans_in(c, q, job) || (resv && resv->part_count) ||
-	    !sch__may_add_plan(c, q, job, &request->nodes))
+	if (!sch__plans_in(c, q, job) || !sch__may_add_plan(c, q, job, &request->nodes) ||
+	    !sch__can_be_planned(c, job, request, resv))
 		return false;
 	struct planning p = planning_of(c, q, job, request, resv, &needs);
 	size_t trial = sch__journal_begin(&c->journal);

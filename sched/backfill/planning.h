@@ -15,6 +15,9 @@ enum sch_occasion {
 	SCH_WAITS_FOR_LIMIT  /* an array then gets no further plans */
 };
 
+/* False if the timeline cannot tell when JOB could start in RESV, which may be NULL. */
+bool sch__can_be_planned(struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request,
+			 const struct sch_resv *resv);
 /* Keeps, improves or makes the plans of JOB, the head of Q, and counts them as ahead. None begins before
  * FROM_USEC, which may be 0. True if it had a plan, and no nodes have room for it before the one that it has now. */
 bool sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
