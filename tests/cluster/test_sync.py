@@ -182,6 +182,19 @@ def test_move_real_user_without_association(t):
         check_administrator_without_association(s)
 
 
+@test(sizes="full", seconds=400, prolog=False, build="plain")
+def test_move_real_default_association(t):
+    """Slurm does not remove a user's default association, even if another one stays in that account."""
+    with slurm_beside.real() as slurm:
+        s = Sides(t, slurm)
+        s.change_slurm("add account lab", "add user ada account=lab", "add user ada account=lab partition=debug")
+        s.move("--sync").ok()
+        s.change_muster("delete user where name=ada account=lab partition=")
+        out = s.give_back().refused("attention").out
+        check("Not done: Remove association of ada in lab" in out, "the report: %s", out)
+        s.slurm.expect("sacctmgr -nP show assoc user=ada format=Partition,GrpSubmit", "|0", "debug|")
+
+
 def replay_first_sync(listing="", edit=lambda text: text):
     """Slurm answers as at the start of the recording, with EDIT applied to the listings whose names begin with LISTING."""
     recorded = [json.loads(line) for line in (slurm_beside.DATA / "sync").read_text().splitlines()]
@@ -346,9 +359,19 @@ def without_users_that_slurm_cannot_make(lines, in_slurm):
     return result
 
 
+def removes_part_of_default_account(command, shown):
+    """Whether COMMAND removes one of several associations that a user has in the default account."""
+    removal = re.match(r"delete user where name=(\w+) account=(\w+)", command)
+    if not removal:
+        return False
+    user, account = removal.groups()
+    is_default = any(re.match(r"user %s\|\w*\|%s\|" % (user, account), line) for line in shown)
+    return is_default and sum(line.startswith("association %s|%s|" % (account, user)) for line in shown) > 1
+
+
 def random_changes(t, is_return):
     """SYNC_CHANGES and SYNC_SEED set the count and the seed."""
-    count, seed = int(os.environ.get("SYNC_CHANGES", 200)), int(os.environ.get("SYNC_SEED", random.randrange(10 ** 6)))
+    count, seed = int(os.environ.get("SYNC_CHANGES", 200)), int(os.environ.get("SYNC_SEED", t.draw.randrange(10 ** 6)))
     rng = random.Random(seed)
     print("SYNC_SEED=%d" % seed)
     with slurm_beside.real() as slurm:
@@ -364,6 +387,9 @@ def random_changes(t, is_return):
             # When an account moves in Slurm, those below it keep the coordinators of the old place.
             moved = re.match(r"modify account (\w+) set parent=", command)
             if is_return and moved and any(re.match(r"association \w+\|\|\|%s\|" % moved[1], line) for line in shown):
+                continue
+            # Slurm may refuse this; see test_move_real_default_association.
+            if is_return and removes_part_of_default_account(command, shown):
                 continue
             after = of_cluster(source("sacctmgr -i %s >/dev/null 2>&1 || exit 0; %s" % (command, SHOW)))
             if not after or after == shown:
