@@ -86,7 +86,7 @@ static enum sch_outcome place_with_group(struct visit *v)
 	return more && outcome == SCH_NO_ROOM ? sch__place(c, v->scope, &v->p) : outcome;
 }
 
-/* A quota that refuses one kind of node may allow another, such as one with another type of GPU. */
+/* A limit or quota that refuses one kind of node may allow another, such as a smaller one or one with another type of GPU. */
 static enum sch_outcome place_on_other_kinds(struct visit *v)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
@@ -143,7 +143,7 @@ static enum sch_outcome place(struct visit *v)
 		if (!v->p.request->reason && has_job_id(c, v->p.job))
 			outcome = place_request(v);
 	}
-	if (outcome == SCH_OVER_LIMIT && sch__is_quota_reason(v->p.reason) && !v->scope->rights.goes_first)
+	if (outcome == SCH_OVER_LIMIT && !v->scope->rights.goes_first)
 		outcome = place_on_other_kinds(v);
 	sch__journal_rollback(&c->journal, trial);
 	return outcome;
