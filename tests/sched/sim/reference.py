@@ -262,6 +262,7 @@ def archive(sim, folder):
             done = subprocess.run([sim, "sim", *(words or ("--archive", last)), "--into", into, "--out", out], check=True, text=True, capture_output=True)
             # Without the mishaps, the schedule differs, and a reservation can be refused. Its jobs are then in no archive.
             seen.append(sorted((f[1], f[2], f[3], f[7]) for f in lines(out) if int(f[2]) >= 0))
+            check(not turn or "0 never started" in done.stdout, "seed %d: %s", seed, done.stdout.splitlines()[0])
             last = into
         check("0 dropped, 0 refused, 0 never started" in done.stdout, "seed %d: %s", seed, done.stdout.splitlines()[0])
         check(len(seen[1]) > 400 and seen[1] == seen[2], "seed %d: %d jobs out of an archive, %d out of its own", seed, len(seen[1]), len(seen[2]))
