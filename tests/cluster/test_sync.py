@@ -369,6 +369,12 @@ def removes_part_of_default_account(command, shown):
     return is_default and sum(line.startswith("association %s|%s|" % (account, user)) for line in shown) > 1
 
 
+def has_orphans(output):
+    """Whether SHOW lists users in an account that has no association of its own."""
+    associations = re.findall(r"^association ([^|]*)\|([^|]*)", output, re.M)
+    return any((account, "") not in associations for account, _ in associations)
+
+
 def random_changes(t, is_return):
     """SYNC_CHANGES and SYNC_SEED set the count and the seed."""
     count, seed = int(os.environ.get("SYNC_CHANGES", 200)), int(os.environ.get("SYNC_SEED", t.draw.randrange(10 ** 6)))
@@ -391,7 +397,15 @@ def random_changes(t, is_return):
             # Slurm may refuse this; see test_move_real_default_association.
             if is_return and removes_part_of_default_account(command, shown):
                 continue
-            after = of_cluster(source("sacctmgr -i %s >/dev/null 2>&1 || exit 0; %s" % (command, SHOW)))
+            output = source("sacctmgr -i %s >/dev/null 2>&1 || exit 0; %s" % (command, SHOW))
+            # Now and then, Slurm deletes an account and leaves the users of one below it. Nothing can be copied from then on.
+            if not is_return and has_orphans(output):
+                before = target(SHOW)
+                s.move("--sync", "--max-removals=1000").refused("lack the account above")
+                equal(target(SHOW), before, "the records after Slurm's database was damaged")
+                print("Slurm's database is damaged after %d changes, by: %s" % (len(done), command))
+                return
+            after = of_cluster(output)
             if not after or after == shown:
                 continue
             shown = after
