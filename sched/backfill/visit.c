@@ -711,6 +711,14 @@ static void wait_at_obstacle(struct visit *v)
 	sch__wait_for_limit(c, v->q, job, v->obstacle);
 }
 
+/* Whether the job may not borrow the free nodes that it has found, but could have others. Its plan must not depend on
+ * whether it finds such nodes, because that depends on the plans behind it. */
+static bool waits_for_homes(const struct visit *v, enum sch_outcome outcome)
+{
+	return outcome == SCH_OVER_LIMIT && v->p.reason == REASON_AccountQuota &&
+	       sch__can_be_planned(v->c, v->p.job, v->p.request, v->p.resv);
+}
+
 /* True if the job starts after all. */
 static bool wait_or_preempt(struct visit *v, enum sch_outcome outcome)
 {
@@ -722,6 +730,8 @@ static bool wait_or_preempt(struct visit *v, enum sch_outcome outcome)
 			wait_at_obstacle(v);
 		else if (is_planned_with(v, reason.code))
 			plan(v, 0, SCH_WAITS_FOR_NODES);
+		else if (waits_for_homes(v, outcome))
+			sch__keep_future_plans(v->c, v->q, v->p.job, v->p.request, v->p.resv);
 		else
 			sch__drop_plans(v->c, v->q, v->p.job);
 	} else if (outcome == SCH_DEFERS) {
