@@ -12,7 +12,7 @@ sched_src = files(
     'state/resv_index.c', 'apply/resv_part.c', 'apply/resv_plans.c', 'apply/resv_rights.c', 'gres/gpu_index.c', 'select/reserved_use.c',
     'backfill/held_limits.c', 'backfill/kept_places.c', 'backfill/lower_jobs.c', 'backfill/upcoming.c', 'policy/released_uncounted.c',
     'backfill/quota_preview.c',
-    'backfill/home_search.c', 'backfill/promotion.c', 'policy/homes.c', 'backfill/home_nodes.c',
+    'backfill/home_search.c', 'backfill/other_kinds.c', 'backfill/suitable_cpus.c', 'backfill/promotion.c', 'policy/homes.c', 'backfill/home_nodes.c',
     'backfill/quota_first.c', 'backfill/quota_order.c', 'backfill/rights.c',
     'backfill/class_walk.c', 'backfill/free_nodes.c', 'backfill/sleep.c', 'backfill/victim_nodes.c', 'backfill/witness.c',
     'record/homes_cache.c', 'policy/homes_open.c', 'policy/tenant.c', 'select/occupants.c', 'state/job_class.c', 'state/recent_changes.c', 'backfill/changes.c', 'backfill/table.c', 'policy/released_reclaim.c',

@@ -25,7 +25,7 @@ void sch__possible_homes(struct sch_cycle *c, const struct sch_home_search *sear
 /* On how many of NODES at most a job can be safe on the homes of HOLDER. */
 uint32_t sch__homes_among(const struct sch_cycle *c, const struct sch_quota_holder *holder,
 			  const struct mu_bits *nodes);
-/* Whether JOB refuses to borrow, and its quota would give it too few homes even if every node had room. */
+/* Whether JOB refuses to borrow, and its quota would give it too few homes, apart from whether those have room. */
 bool sch__lacks_homes(struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request);
 /* As SEARCH->choose among those of NODES. Leaves in c->home_nodes among which it has chosen. */
 uint32_t sch__choose_on_homes(struct sch_cycle *c, const struct sch_home_search *search,

@@ -10,6 +10,7 @@
 #include "sched/backfill/memo.h"
 #include "sched/backfill/observer.h"
 #include "sched/backfill/planning.h"
+#include "sched/backfill/suitable_cpus.h"
 #include "sched/backfill/victim_list.h"
 #include "sched/fault/end_record.h"
 #include "sched/policy/limit.h"
@@ -210,28 +211,6 @@ static void allocate(const struct search *s, uint32_t count)
 
 /* ---- nodes ---- */
 
-bool sch__needs_particular_cpus(const struct sch_state *st, const struct sch_need *need)
-{
-	return need->near || (need->by_socket && sch__resv_parts(st));
-}
-
-bool sch__free_cpus_suit(struct sch_cycle *c, const struct sch_need *need, uint32_t count)
-{
-	if (!sch__needs_particular_cpus(c->st, need))
-		return true;
-	for (const struct sch_pick *pick = c->pick; pick < c->pick + count; pick++, c->steps++) {
-		/* The timeline has judged who else is on the node. Only it knows that the users of victims leave. */
-		struct sch_pick fit =
-		    need->socket_cap == UINT32_MAX
-			? sch__fit(need, pick->node, sch__overlay_see(&c->overlay, pick->node))
-			: sch__fit_in(need, &c->overlay, pick->node);
-
-		if (!sch__pick_fits(need, pick, &fit))
-			return false;
-	}
-	return true;
-}
-
 static uint32_t planned_nodes(const struct search *s, const struct sch_search *among)
 {
 	const struct sch_plan *plan = sch__line_plans(s->c->line, s->p->job->id);
@@ -303,28 +282,9 @@ static uint32_t select_for_task(struct search *s, const struct sch_search *among
 	return 0;
 }
 
-/* The timeline knows only how many CPUs are free. Searches again without the nodes whose free CPUs
- * do not suit the job. */
-static uint32_t select_on_suitable_cpus(struct search *s, struct sch_search among)
+static uint32_t select_by_numbers(void *arg, const struct mu_bits *nodes)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	struct sch_cycle *c = s->c;
-
-	for (uint32_t rank = mu_bits_next(among.nodes, 0); rank != UINT32_MAX;
-	     rank = mu_bits_next(among.nodes, rank + 1), c->steps++) {
-		struct sch_node *n = c->st->by_rank[rank];
-
-		if (sch__fit(&s->need, n, sch__overlay_see(&c->overlay, n)).tasks)
-			mu_bits_set(&nodes, rank);
-	}
-	among.nodes = &nodes;
-	uint32_t count = select_for_task(s, &among);
-
-	return sch__free_cpus_suit(c, &s->need, count) ? count : 0;
-}
-
-static uint32_t select_beside_plans(struct search *s, const struct mu_bits *nodes)
-{
+	struct search *s = arg;
 	struct sch_search among = {
 	    .need = &s->need, .nodes = nodes, .required = &s->p->request->required, .view = &s->view};
 
@@ -338,9 +298,12 @@ static uint32_t select_beside_plans(struct search *s, const struct mu_bits *node
 		if (count && !picks_match_request(s, count))
 			return 0;
 	}
-	if (sch__free_cpus_suit(s->c, &s->need, count))
-		return count;
-	return s->scope->planned_nodes ? 0 : select_on_suitable_cpus(s, among);
+	return count;
+}
+
+static uint32_t select_beside_plans(struct search *s, const struct mu_bits *nodes)
+{
+	return sch__choose_on_suitable_cpus(s->c, &s->need, nodes, select_by_numbers, s);
 }
 
 /* What is known of a request on the available nodes, beside the running jobs alone. */

@@ -52,12 +52,6 @@ void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t co
 /* How far a job of that length must look for plans. Once it is due it may have its promised place, whatever is planned
  * behind that. */
 int64_t sch__plan_horizon(const struct sch_cycle *c, const struct sch_job *job, int64_t length_usec);
-/* Whether it matters which CPUs of a node are free, and not only how many: the job needs those near its devices, or whole
- * sockets beside reserved cores. */
-bool sch__needs_particular_cpus(const struct sch_state *st, const struct sch_need *need);
-/* The timeline knows only numbers. True if the first COUNT of c->pick have the CPUs that the job needs, as the nodes are now. */
-bool sch__free_cpus_suit(struct sch_cycle *c, const struct sch_need *need, uint32_t count);
-
 /* Shows the observer the search for P, which sch__place skips when a quick test has refused the job. */
 void sch__report_search(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p);
 

@@ -4,6 +4,7 @@
 #include "proto/base/min_max.h"
 #include "sched/backfill/charges.h"
 #include "sched/backfill/memo.h"
+#include "sched/backfill/other_kinds.h"
 #include "sched/backfill/quota_preview.h"
 #include "sched/backfill/setup.h"
 #include "sched/policy/priority.h"
@@ -79,6 +80,8 @@ static enum sch_outcome try_place(struct sch_cycle *c, const struct sch_scope *s
 	size_t trial = sch__begin_trial_for(c, p->job, true);
 	enum sch_outcome outcome = sch__place(c, scope, p);
 
+	if (outcome == SCH_OVER_LIMIT)
+		outcome = sch__place_on_other_kinds(c, scope, p);
 	sch__journal_rollback(&c->journal, trial);
 	return outcome;
 }

@@ -7,6 +7,7 @@
 #include "sched/backfill/license_victims.h"
 #include "sched/backfill/memo.h"
 #include "sched/backfill/observer.h"
+#include "sched/backfill/suitable_cpus.h"
 #include "sched/backfill/victim_nodes.h"
 #include "sched/job/preempt.h"
 #include "sched/state/plan.h"

@@ -10,9 +10,11 @@
 #include "sched/backfill/leaving.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/memo.h"
+#include "sched/backfill/other_kinds.h"
 #include "sched/backfill/plan_bounds.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/qos_move.h"
+#include "sched/backfill/suitable_cpus.h"
 #include "sched/backfill/victim_nodes.h"
 #include "sched/backfill/waiting.h"
 #include "sched/policy/limit_reason.h"
@@ -25,7 +27,7 @@
 #include "sched/state/recovery.h"
 
 /* Where more jobs resume at once, the rest go at the head of the queue. */
-enum { EXPEDITED_PER_SLICE = 32, STEPS_PER_VISIT = 6, OTHER_KINDS_MAX = 8 };
+enum { EXPEDITED_PER_SLICE = 32, STEPS_PER_VISIT = 6 };
 /* In one slice. The other jobs that could reclaim held nodes wait for their turn. */
 enum { SEARCHES_FOR_HELD_NODES_MAX = 4 };
 
@@ -86,26 +88,6 @@ static enum sch_outcome place_with_group(struct visit *v)
 	return more && outcome == SCH_NO_ROOM ? sch__place(c, v->scope, &v->p) : outcome;
 }
 
-/* A limit or quota that refuses one kind of node may allow another, such as a smaller one or one with another type of GPU. */
-static enum sch_outcome place_on_other_kinds(struct visit *v)
-{
-	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	struct sch_scope others = *v->scope;
-	struct sch_placement p = v->p;
-	enum sch_outcome outcome = SCH_OVER_LIMIT;
-
-	mu_bits_copy(&nodes, v->scope->nodes);
-	others.nodes = &nodes;
-	for (int tries = 0; outcome == SCH_OVER_LIMIT && tries < OTHER_KINDS_MAX; tries++) {
-		mu_bits_andnot(&nodes, &p.pick->node->class->nodes);
-		outcome = sch__place(v->c, &others, &p);
-	}
-	if (outcome != SCH_FITS)
-		return SCH_OVER_LIMIT;
-	v->p = p;
-	return SCH_FITS;
-}
-
 static void look_at_changed_nodes(struct visit *v)
 {
 	struct sch_cycle *c = v->c;
@@ -143,8 +125,8 @@ static enum sch_outcome place(struct visit *v)
 		if (!v->p.request->reason && has_job_id(c, v->p.job))
 			outcome = place_request(v);
 	}
-	if (outcome == SCH_OVER_LIMIT && !v->scope->rights.goes_first)
-		outcome = place_on_other_kinds(v);
+	if (outcome == SCH_OVER_LIMIT)
+		outcome = sch__place_on_other_kinds(c, v->scope, &v->p);
 	sch__journal_rollback(&c->journal, trial);
 	return outcome;
 }
@@ -187,7 +169,7 @@ static bool is_due(const struct visit *v)
 
 /* A search for nodes from now until some time. */
 struct timed_search {
-	struct sch_cycle *c;
+	const struct visit *v;
 	struct sch_search search;
 	int64_t until_usec;
 };
@@ -195,22 +177,30 @@ struct timed_search {
 static uint32_t choose_among(void *arg, const struct mu_bits *nodes)
 {
 	const struct timed_search *timed = arg;
+	struct sch_cycle *c = timed->v->c;
 	struct sch_search search = timed->search;
 
 	search.nodes = nodes;
-	return sch__line_choose(timed->c->line, &search, timed->c->now_usec, timed->until_usec,
-				timed->c->pick);
+	return sch__line_choose(c->line, &search, c->now_usec, timed->until_usec, c->pick);
+}
+
+static uint32_t choose_with_rights(void *arg, const struct mu_bits *nodes)
+{
+	const struct timed_search *timed = arg;
+	const struct visit *v = timed->v;
+	struct sch_home_search on_homes = {&v->scope->rights,  v->p.job,     v->p.request, timed->until_usec,
+					   timed->search.view, choose_among, arg};
+
+	if (on_homes.rights->homes)
+		return sch__choose_on_homes(v->c, &on_homes, nodes);
+	return choose_among(arg, nodes);
 }
 
 static uint32_t choose_until(const struct visit *v, const struct sch_search *search, int64_t until_usec)
 {
-	struct timed_search timed = {v->c, *search, until_usec};
-	struct sch_home_search on_homes = {&v->scope->rights, v->p.job,	    v->p.request, until_usec,
-					   search->view,      choose_among, &timed};
+	struct timed_search timed = {v, *search, until_usec};
 
-	if (on_homes.rights->homes)
-		return sch__choose_on_homes(v->c, &on_homes, search->nodes);
-	return choose_among(&timed, search->nodes);
+	return sch__choose_on_suitable_cpus(v->c, search->need, search->nodes, choose_with_rights, &timed);
 }
 
 /* Which plans a job that preempts has to respect. Returns until when, if its victims take WAIT_USEC to leave. */
@@ -245,8 +235,6 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 	mu_bits_copy(&nodes, among);
 	sch__mask_reserved(c, NULL, until, &nodes);
 	v->picks = choose_until(v, &search, find_preempting_view(v, wait_usec, &view));
-	if (v->picks && !sch__free_cpus_suit(c, &request->need, v->picks))
-		v->picks = 0;
 	/* A witness may have chosen more or other homes than a real job would, so their limits say nothing. */
 	if (v->picks && v->frees_limits && v->scope->rights.spare_homes != SCH_ANY_HOMES &&
 	    sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_OVER_LIMIT)

@@ -2,6 +2,7 @@
 #include "sched/explain/holders.h"
 
 #include "sched/backfill/resume.h"
+#include "sched/backfill/suitable_cpus.h"
 #include "sched/explain/quotas.h"
 #include "sched/select/veil.h"
 #include "sched/state/room.h"
@@ -18,25 +19,37 @@ struct search {
 	size_t count;
 };
 
+struct trial {
+	struct sch_refusal *refusal;
+	struct sch_search search;
+};
+
+static uint32_t choose_among(void *arg, const struct mu_bits *nodes)
+{
+	struct trial *trial = arg;
+	struct sch_cycle *c = &trial->refusal->cycle;
+
+	trial->search.nodes = nodes;
+	c->steps += c->st->node_count / 8;
+	return sch__line_choose(c->line, &trial->search, c->now_usec, trial->refusal->end_usec, c->pick);
+}
+
 uint32_t sch__fits_beside_running(struct sch_refusal *refusal, const struct sch_need *need,
 				  const struct mu_bits *nodes)
 {
 	MU_CLEANUP(sch__veil_off) struct sch_veil veil = {0};
 	struct sch_cycle *c = &refusal->cycle;
-	struct sch_line *line = sch__cycle_line(c);
 	const struct sch_request *request = refusal->p.request;
 	struct sch_view view = sch__view(c->st, refusal->p.job, need->part, refusal->p.resv);
-	struct sch_search search = {need, &request->least, nodes, &request->required, &view};
+	struct trial trial = {refusal, {need, &request->least, nodes, &request->required, &view}};
 
+	sch__cycle_line(c);
 	view.plans = SCH_SEE_NOTHING;
 	view.licenses = NULL;
 	view.cores_masked = true;
 	if (sch__resv_confines(c->st, refusal->p.resv))
 		sch__veil_on(&veil, &c->overlay, c->arena, refusal->p.resv, c->now_usec, refusal->end_usec);
-	uint32_t count = sch__line_choose(line, &search, c->now_usec, refusal->end_usec, c->pick);
-
-	c->steps += c->st->node_count / 8;
-	return sch__free_cpus_suit(c, need, count) ? count : 0;
+	return sch__choose_on_suitable_cpus(c, need, nodes, choose_among, &trial);
 }
 
 static void take_out(struct search *s, size_t index, bool out)
