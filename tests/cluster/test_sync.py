@@ -396,10 +396,11 @@ def random_changes(t, is_return):
                 continue
             # Slurm may refuse this; see test_move_real_default_association.
             if is_return and removes_part_of_default_account(command, shown):
+                print("skipped after %d changes: %s" % (len(done), command))
                 continue
             output = source("sacctmgr -i %s >/dev/null 2>&1 || exit 0; %s" % (command, SHOW))
             # Now and then, Slurm deletes an account and leaves the users of one below it. Nothing can be copied from then on.
-            if not is_return and has_orphans(output):
+            if not is_return and command.startswith("delete account") and has_orphans(output):
                 before = target(SHOW)
                 s.move("--sync", "--max-removals=1000").refused("lack the account above")
                 equal(target(SHOW), before, "the records after Slurm's database was damaged")
