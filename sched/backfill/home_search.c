@@ -102,8 +102,8 @@ bool sch__lacks_homes(struct sch_cycle *c, const struct sch_job *job, const stru
 	struct sch_home_budget budget = sch__home_budget(c->ledger->homes, leaf);
 
 	mu_bits_copy(&nodes, &request->nodes);
-	sch__keep_possible_homes(c->ledger->homes, &budget, request->need.part, &request->least, SCH_ANY_HOMES,
-				 &nodes);
+	sch__keep_possible_homes(c->ledger->homes, &budget, request->need.part, &request->least,
+				 SCH_ANY_HOMES, &nodes);
 	c->steps += 1 + c->st->node_count / NODES_PER_STEP;
 	return sch__homes_among(c, leaf, &nodes) < request->least.nodes;
 }
