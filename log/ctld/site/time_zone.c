@@ -90,6 +90,20 @@ void ctl_time_zone_publish(struct ctl *c)
 	ctl_propose_own(c, &event);
 }
 
+/* The question walks all reservations, so it is asked once for each state. */
+static bool is_zone_needed(const struct ctl *c)
+{
+	static uint64_t asked_term, asked_pos;
+	static bool is_needed;
+
+	if (asked_term != c->term || asked_pos != sch_pos(c->st)) {
+		asked_term = c->term;
+		asked_pos = sch_pos(c->st);
+		is_needed = sch_needs_time_zone(c->st);
+	}
+	return is_needed;
+}
+
 void ctl_time_zone_housekeeping(struct ctl *c)
 {
 	static uint64_t checked_term;
@@ -97,7 +111,7 @@ void ctl_time_zone_housekeeping(struct ctl *c)
 	int64_t now_msec = ctl_mono_msec();
 	bool is_due = checked_term != c->term || now_msec - checked_msec >= CHECK_EVERY_MSEC;
 
-	if (!c->leader_ready || c->suspect || !is_due || !sch_needs_time_zone(c->st))
+	if (!c->leader_ready || c->suspect || !is_due || !is_zone_needed(c))
 		return;
 	checked_term = c->term;
 	checked_msec = now_msec;
